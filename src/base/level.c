@@ -1,5 +1,5 @@
 /*
- * level.c - the first release of each cluster level. compatibility.md has the same table.
+ * level.c - the first release of each cluster level.
  */
 #include "base/level.h"
 

@@ -78,7 +78,7 @@ changes() { # WHAT, RELEASE, COMMANDS
         "$(inside 'systemctl show -P ActiveState,UnitFileState consens consens-backup.timer' | xargs)"
 }
 release=$(dpkg-deb -f build/deb/consens_*.deb Version)
-changes 'an upgrade' "$release" "$APT; $(block $manual 'apt install ./consens_')"
+changes 'an upgrade' "$release" "$APT; $(block config/docs/deploy.md 'apt install'); consens ready --wait 1m"
 changes 'a new client package alone' "$release" 'dpkg -i build/deb/consens-client_*.deb'
 changes 'the way back' 0.9.0 'apt install -y --allow-downgrades ./earlier*.deb'
 changes 'an upgrade by dpkg' "$release" "$INSTALL"
@@ -99,12 +99,13 @@ serves 'and serves the same data'
 must "deploy.md's commands work in the sandbox" 'echo 127.0.1.1 kv1.example.org >>/etc/hosts
     scp() { cp "$1" "$2" "${3#*:}"; }
     '"$(block config/docs/deploy.md 'consens init kv1' | sed 's/ kv[23].example.org//g; s/{1,2,3}/1/')
+    $(block config/docs/deploy.md 'export CONSENS_CONFIG')
     $(block config/docs/deploy.md CONSENS_NODE=n1)
+    $(block config/docs/deploy.md "'join ='")
     $(block config/docs/deploy.md 'systemctl start consens-backup')
     $(block config/docs/deploy.md 'token add web')"
 like 'and write over TLS' created "$output"
-follow config/docs/deploy.md 'consens ready --wait 5m --config /etc/consens/consens.cfg --node n1
-'
+before=$(block config/docs/deploy.md 'export CONSENS_CONFIG') follow config/docs/deploy.md $'restart consens\nconsens ready'
 
 # ---- a client's machine. A copy of the program stands in for the cluster, on the same data.
 

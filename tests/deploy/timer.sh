@@ -48,6 +48,7 @@ is 'and starts no node' inactive "$(inside 'systemctl is-active consens')"
 saves 'a cluster from init needs no further setting' 2 'echo 127.0.1.1 kv1.example.org >>/etc/hosts
     scp() { cp "$1" "$2" "${3#*:}"; }
     '"$(block config/docs/deploy.md 'consens init kv1' | sed 's/ kv[23].example.org//g; s/{1,2,3}/1/')
+    $(block config/docs/deploy.md 'export CONSENS_CONFIG')
     $(block config/docs/deploy.md CONSENS_NODE=n1)
     $(block config/docs/deploy.md 'token add web')
     consens put b 2 --config consens.cfg; $RUN"

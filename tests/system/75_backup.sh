@@ -16,10 +16,9 @@ command() {
     local line
     line=$(sed -E 's/^runuser -u consens -- //; s/ &&$//' "${pages[@]}" |
         grep -E "^consens $1")
-    line=${line//\/etc\/consens\/consens.cfg/c.cfg}
     line=${line//\/var\/backups\/consens/.}
     line=${line//--node n1/--node ${2:-n1}}
-    echo "${line/#consens/exec $consens}"
+    echo "${line/#consens/CONSENS_CONFIG=c.cfg exec $consens}"
 }
 run() { (cd "$work" && eval "$(command "$@")") 2>&1; }
 begin() { # node index, DATA [OPTION...]

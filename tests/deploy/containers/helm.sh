@@ -64,6 +64,7 @@ delete_pods() {
 }
 kubectl() {
     case "$1 ${2:-}" in
+    'exec -it') kubectl exec "${@:3}" ;;
     exec\ *) bash "$work/pods/store.$2" "${@:4}" ;;
     logs\ *) cat "$work/pods/store.$2.log" ;;
     'delete pod') delete_pods "${@:3}" ;;

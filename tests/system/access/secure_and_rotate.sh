@@ -45,6 +45,7 @@ systemctl() { # restart consens
 }
 follow() { # MACHINE BLOCK
     local machine=$1 line lines code=0
+    local -x CONSENS_CONFIG=$work/m$1/etc/consens.cfg
     mapfile -t lines < <(block "$2" |
         sed "s,/etc/consens,$work/m$1/etc,g; s/-o consens/-o $(id -u)/; s/:3000/:${ports[$1]}/")
     cd "$work/m$1" || exit 1

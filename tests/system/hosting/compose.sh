@@ -33,6 +33,7 @@ docker() {
     'compose up -d --wait') order up ${CONSENS_RESTORE:+"CONSENS_RESTORE=$CONSENS_RESTORE"} | tee /dev/stderr | grep -qx healthy ;;
     'compose down') [ "$(order down)" = 0 ] ;;
     'compose exec -T '*) inside "$4" "${@:6}" ;;
+    'compose exec '*) inside "$3" "${@:5}" ;;
     'volume rm '*) (cd volumes && shift 2 && rm -r "${@#consens_}") ;;
     *) return 127 ;;
     esac

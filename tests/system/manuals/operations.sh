@@ -34,7 +34,8 @@ excuse() { block "$1" >out; is "not run, as $2" '' "$(grep 'blocks match' out)";
 
 # ---- the machines: 1 to 3 share /usr/local/bin and most of /etc, and have their own network, settings, /var and /run
 declare -a machines=()
-on() { nsenter -t "${machines[$1]}" -m -n bash -ec "unset CURL_HOME; cd /root; $2"; } # MACHINE COMMANDS
+exported=$(block '\Aexport CONSENS_CONFIG\S+\n\z') # by step 1, in every shell
+on() { nsenter -t "${machines[$1]}" -m -n bash -ec "unset CURL_HOME; cd /root; $exported; $2"; } # MACHINE COMMANDS
 follow() {                                                           # MACHINE PATTERN [PAGE]
     local commands
     commands=$(block "${@:2}")
@@ -144,6 +145,8 @@ run_on_one_machine() {
     cp "$here/../../config/three-nodes.cfg" .
     try_out "three-nodes.cfg" "$(sed -n 's/^# *\(consens server.*\)config\//\1/p' three-nodes.cfg)" 3000 4000 5000
     like "a new directory in the working directory is pointed out" data_in_working_directory "$(cat node-0.log)"
+    try_out "the environment" "$(printf 'PORT=%d CLUSTER=http://localhost:%d,http://localhost:%d consens server\n' \
+        3000 4000 5000 4000 3000 5000 5000 3000 4000)" 3000 4000 5000
     try_out "a node alone" 'consens server' 3000
     try_out "joining" "$(block '--replica')" 3000 4000 5000 7000
 }
@@ -161,7 +164,7 @@ for i in 1 2 3; do
     starting+=($!)
 done
 wait "${starting[@]}"
-like "the single node of the package serves" '^saved' "$(on 1 'systemctl start consens-backup; rm /var/backups/consens/*' 2>&1)"
+like "the trial node of the package serves" '^saved' "$(on 1 'systemctl start consens-backup; rm /var/backups/consens/*' 2>&1)"
 
 # A fourth machine writes the files.
 scp() { [[ ${*: -1} =~ ^root@kv(.)\.example\.org:(.*) ]] && cp "${@:1:$#-1}" "$work/m${BASH_REMATCH[1]}${BASH_REMATCH[2]}"; }
@@ -171,12 +174,21 @@ at_desk "$(block '\Aconsens init')" >out
 is "the files are written and copied" 0 $?
 follow_on_all "the nodes start, although no name resolves yet" "$START_NODE"
 printf '10.78.0.%d kv%d.example.org\n' 1 1 2 2 3 3 >>/etc/hosts
-follow_on_all "the cluster forms, and is protected" 'join = only/'
-follow 1 'join = only/'
+for i in 1 2 3; do
+    is "the cluster forms, and n$i is silently ready" 0 "$(on $i "consens ready --wait 5m --node n$i" 2>&1; echo $?)"
+done
+follow_on_all "it is protected" "'join ='"
+follow 1 "'join ='"
 is "that step can be repeated" 0 $?
-is "a key is written with a token" created "$(at_desk "$(block 'token add web')")"
+follow_on_all "backups are scheduled" 'enable --now consens-backup'
+is "a key is written with a token" created "$(on 1 "$(block 'token add web')"$'\n''echo "$TOKEN" >token' 2>&1)"
+is "and again, through the others, while n1 is stopped" updated "$(on 1 "$(block "greeting 'hello again'")" 2>&1)"
+reports_n1() { on 1 'consens status' | grep -q '^summary: n1 is unreachable'; }
+until_true 20 reports_n1
+is "which the status reports" 0 $?
+is "n1 returns, and has that write" 'hello again' "$(on 1 "TOKEN=\$(cat token); $(block '\Asystemctl start consens &&')" 2>&1)"
 
-is_healthy() { [ "$(on "$1" "consens status --config /etc/consens/consens.cfg --node n$1" | grep -cE '^(health: ok|warnings: *|findings: *)$')" = 3 ]; }
+is_healthy() { [ "$(on "$1" "consens status --node n$1" | grep -cE '^(health: ok|warnings: *|findings: *)$')" = 3 ]; }
 has_no_warning() { [[ $(body_of "$1" /-/status) == *'"warnings":[]'* ]]; }
 is "without a token there is no access" 401 "$(code --cacert desk/ca.pem "$(url 2)/web/greeting")"
 export CURL_HOME=$work/desk
@@ -189,7 +201,7 @@ for i in 1 2 3; do
         "$(cat "m$i/run/unit/timer") $(revision_in "$(compgen -G "m$i/var/backups/consens/consens-*.snapshot" | head -n 1)")"
 done
 like "a terminal gets the manual's sentence" "$(grep -oP 'All 3 nodes[^\x60]+' "$docs/deploy.md" || echo missing)" \
-    "$(on 1 "script -qc 'consens status --config /etc/consens/consens.cfg' /dev/null" </dev/null | tr -s '\r\n' ' ')"
+    "$(on 1 "script -qc 'consens status' /dev/null" </dev/null | tr -s '\r\n' ' ')"
 is "no node has warned of the single node's data" '' "$(grep -l founded_beside_data node-[123].log)"
 put_until 1 order paid >out
 serves "all nodes serve" paid
@@ -220,7 +232,7 @@ like "the members are listed" 'n3 .*leader' "$(on 2 "$(block '\Aconsens member l
 like "the status sums up the cluster" '^summary' "$(on 2 "$(block '\Aconsens status .*\n\z')")"
 like "also before the log is read" '^summary' "$(on 2 "$(block 'journalctl.*-n 50')" | head -n 100)"
 like "the release is shown" '^consens [0-9]' "$(on 2 'consens version')"
-like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
+like "the settings are shown" 'data = "./consens-data"' "$(on 2 'unset CONSENS_CONFIG; consens config show' 2>&1)"
 scrape=$(block '\Ascrape_configs')
 targets=0
 token=$(on 1 "$(block '\Aconsens token add prometheus')")
@@ -231,8 +243,7 @@ done < <(grep -oP "(?<=')[\w.]+:\d+" <<<"$scrape")
 is "Prometheus finds three nodes that are ready" 3 $targets
 
 # ---- On call
-exported=$(block '\Aexport CONSENS_CONFIG\S+\n\z')
-on_call() { on 2 "$exported"$'\n'"$1" 2>&1; } # COMMANDS
+on_call() { on 2 "$1" 2>&1; } # COMMANDS
 like "on-call.md's status needs no option" '^health: ' "$(on_call 'consens status')"
 heads() { grep -m 1 ^CALLER | xargs; }
 is "top has the columns of the page" "$(block '\ACALLER' | heads)" "$(on_call "$(block '\Aconsens top\n')" | heads)"
@@ -263,23 +274,22 @@ is "the unit makes an encrypted copy, which comes back" "0 $revision" "$? $(revi
 # --at means the start of its second, so it finds only the backups of earlier seconds.
 is_later_than() { [ "$EPOCHSECONDS" -gt "$1" ]; }
 until_true 5 is_later_than "$EPOCHSECONDS"
-exported=$(block 'journalctl.*-n 50' | grep ^export)
 has_deletion() { on 1 "$(typed keys_deleted)" | grep -q "revision=$deletion clear=\"app/\""; }
 repair() { # WHAT PATTERN OUTPUT: deletes app/, and follows the block with this deletion's revision
     local commands output
-    deletion=$(on 1 "$exported; consens clear app/ --json" | grep -oP '"revision":\K\d+')
+    deletion=$(on 1 "consens clear app/ --json" | grep -oP '"revision":\K\d+')
     until_true 10 has_deletion
     is "the log has the deletion" 0 $?
     commands=$(block "$2" | sed "s/5208/$deletion/; s/5207/$((deletion - 1))/; s/14:00/$(date +%T)/")
-    output=$(on 1 "$exported"$'\n'"$commands" 2>&1)
+    output=$(on 1 "$commands" 2>&1)
     like "$1" "^0 $3" "$? ${output//$'\n'/ }"
 }
 repair "undo brings the keys back" '\Aconsens undo' '.*2 created'
-like "history lists that deletion" "^$deletion.*deleted.2 keys" "$(on 1 "$exported; $(typed 'history --prefix')" 2>&1)"
+like "history lists that deletion" "^$deletion.*deleted.2 keys" "$(on 1 "$(typed 'history --prefix')" 2>&1)"
 repair "rollback shows them, from the history and from a backup" '\Aconsens rollback' '.*2 to create.*2 to create'
-on 1 "$exported; consens undo $deletion app/ --yes" &>out
+on 1 "consens undo $deletion app/ --yes" &>out
 repair "export and import bring them back" '\Aconsens export' '.*2 keys'
-like "the largest prefixes are listed" ' app/$' "$(on 1 "$exported; $(block '--sizes')" | tr '\t' ' ')"
+like "the largest prefixes are listed" ' app/$' "$(on 1 "$(block '--sizes')" | tr '\t' ' ')"
 
 # ---- Migrate from Consul. The export has a folder, and a key with flags.
 echo '[{"key":"old/","flags":0,"value":""},{"key":"old/k","flags":42,"value":"dg=="}]' >m1/root/exported
@@ -293,7 +303,7 @@ on 3 'systemctl stop consens'
 follow 1 'curl -fsSo keys.new'
 is "without a quorum curl fails, and leaves the older file" "22 $revision" "$? $(revision_in m1/root/keys.snapshot)"
 revision=$(field 1 revision)
-follow 1 ' --local ' &
+follow 1 ' --local\n' &
 saving=$!
 CURL_HOME=/nonexistent run_on_one_machine # while that command waits 10 s for the other nodes
 wait $saving
@@ -370,13 +380,13 @@ until_true 60 has_ended_with 1 73
 is "a file of root is not taken for damage" 0 $?
 on 1 "$(grep -o 'chown -R .*' node-1.log | tail -n 1)"
 serves "the command in the message repairs it" recovered
-on 1 'umask 077; consens snapshot save /var/backups/consens/keys.snapshot --config /etc/consens/consens.cfg' >out
+on 1 'umask 077; consens snapshot save /var/backups/consens/keys.snapshot' >out
 is "a backup that root replaces keeps its owner" consens "$(stat -c %U $backups/keys.snapshot)"
-on 1 'consens snapshot save /var/backups/consens/roots.snapshot --config /etc/consens/consens.cfg' >out
-on 1 'runuser -u consens -- consens snapshot restore /var/backups/consens/roots.snapshot' 2>out
+on 1 'consens snapshot save /var/backups/consens/roots.snapshot' >out
+on 1 'runuser -u consens -- consens snapshot restore /var/backups/consens/roots.snapshot --node n1' 2>out
 is "a backup of root is not taken for damage" "2 sudo" "$? $(grep -o sudo out)"
 on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/backup'
-on 1 'consens snapshot save small/backup --config /etc/consens/consens.cfg' 2>out
+on 1 'consens snapshot save small/backup' 2>out
 is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1 'cd small; cat $(ls -A)')"
 
 # ---- Serve again from one node; Replace a member
@@ -418,6 +428,7 @@ serves "the cluster serves with the new secret" recovered
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
+excuse '\Aapt install' "it needs dpkg and systemd: deploy/package.sh"
 excuse 'CONSENS_USER=root' "it is for a swap from etcd: deploy/timer.sh"
 excuse '\Aetcdctl get' "it is for nodes that start as etcd: restores/undo.sh"
 excuse '\Aconsens top --endpoints' "it is for nodes that start as etcd, with their certificates"
@@ -426,10 +437,10 @@ is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
-    grep -vxE 'systemctl start consens-backup|consens (ca|help top|brake CALLER off|token (ls|root --config consens.cfg))' |
-    grep -vx 'consens init localhost:3000 localhost:4000 localhost:5000' | # secure_init of lib_secure.sh runs it
+    grep -vxE 'systemctl start consens-backup|consens (ca|help top|brake CALLER off|token (ls|root))' |
+    grep -vx 'consens ready --wait 5m --node n1' |
     grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
     grep -vxE 'consens (sync|env|etcd|watch)' | # the folders deliver, start and watches run these
-    grep -vx 'consens dev' | # commands/dev_refusals.sh runs it
+    grep -vxE 'consens dev( 3)?' | # commands/dev_refusals.sh runs it
     grep -vx 'consens clear' | # rollback/rules.sh runs it
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these

@@ -96,7 +96,7 @@ sed -n '/^## Move by snapshot/,/^## /p; /^## Move back to etcd/,/^## /p' "$here/
 run_block() { # its number, machine
     local machine=$2 commands
     commands=$(sed -E "s, /(etc|var)/, $work/m$machine/\1/,g; s/--node n1/--node n$machine/" "$work/blocks/$1")
-    (set -e; eval "$commands") >>"$work/node-commands.log" 2>&1
+    (set -e; export CONSENS_CONFIG=$work/m$machine/etc/consens/consens.cfg; eval "$commands") >>"$work/node-commands.log" 2>&1
 }
 follow() { # the number of a block, machines
     local index code

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What move-from-etcd.md says under "Where the swap ends" holds, and its remedies work.
+# What move-from-etcd.md says under "Limits of an in-place migration" holds, and its remedies work.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
