@@ -307,15 +307,18 @@ static const struct cli_command COMMANDS[] = {
       "It needs an administrator. An endpoint may be a client URL of etcd's API, and\n"
       "etcdctl's variables apply.\n"
       "\n"
-      "  REQ/S      requests\n"
-      "  DENY/S     refused or failed requests, except at a port's own limits, as on\n"
-      "             streams and long polls: see consens_limit_refusals_total\n"
-      "  WORK%      a rough estimate of the work on keys, in percent of one core\n"
-      "  KB/S       keys and values in both directions, with watch events\n"
-      "  WATCHES    open watches; a waiting Lock or Campaign of etcd's API has two\n"
-      "  WAITS      other requests in progress, with long polls and logins\n"
-      "  CONNS, MB  connections, and their memory with streams and watches\n"
-      "  COSTLIEST  the operation and the key of the costliest request\n",
+      "  REQUESTS/S   requests\n"
+      "  REFUSED/S    refused or failed requests, except at a port's own limits, as on\n"
+      "               streams and long polls: see consens_limit_refusals_total\n"
+      "  WORK         a rough estimate of the work on keys, in percent of one core\n"
+      "  DATA/S       keys and values in both directions, with watch events\n"
+      "  WATCHES      open watches; a waiting Lock or Campaign of etcd's API has two\n"
+      "  WAITING      other requests in progress, with long polls and logins\n"
+      "  CONNECTIONS  connections; MEMORY is theirs, with streams and watches\n"
+      "  COSTLIEST    the operation and the key of the costliest request\n"
+      "\n"
+      "A narrow terminal omits columns, first those of zeros. A pipe gets them all,\n"
+      "with shorter titles: consens top | cat\n",
      .operation = OP_CALLERS,
      .options = cli_top_options,
      .run_client = cli_run_top},

@@ -9,7 +9,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <unistd.h>
 
 enum { PROGRESS_EVERY_MS = 200 };
 
@@ -80,7 +79,8 @@ void console_show_progress(uint64_t keys, uint64_t percent)
 void console_clear_progress(void)
 {
     if (is_progress_shown) {
-        (void)fputs("\r\033[K", stderr);
+        // Spaces also work on a dumb terminal.
+        (void)fprintf(stderr, "\r%*s\r", terminal_size(stderr).ws_col - 1, "");
         is_progress_shown = false;
     }
 }

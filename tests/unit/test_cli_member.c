@@ -224,14 +224,14 @@ static void a_terminal_gets_the_summary_first_and_no_control_codes(void **state)
             "--all",
             "{\"node\":\"\xc2\x9b\",\"members\":[{\"name\":\"n1\"}],\"quorum\":1,"
             "\"warnings\":[\"a \\\"b\\\"\",\"c\\nd\"],\"summary\":\"\\u001b[2J.\"}",
-            "{\"members\":[{\"name\":\"\\u0007\",\"unheard_ms\":9}]}"),
+            "{\"members\":[{\"name\":\"\\u0007\",\"unheard_ms\":9000}]}"),
         "?[2J.\n\n"
         "NAME  ROLE   STATE    LAG  SILENT FOR  URL  RELEASE\n"
-        "\\x07  voter  unknown  -    9 ms        -    -\n\n"
+        "\\x07  voter  unknown  -    9 s         -    -\n\n"
         "NAME  PEER ADDRESS  STORED SLOT  COMMITTED SLOT\n"
         "\\x07  -             -            -\n\n"
         "warning: a \"b\"\nwarning: c?d\n\n"
-        "node: ??\nquorum: 1\n");
+        "node: \\u009B\nquorum: 1\n");
 }
 
 static void a_terminal_needs_neither_the_summary_nor_the_table(void **state)

@@ -48,16 +48,14 @@ static void add_plain(const json_t *members,
                       const char *const *fields,
                       struct cs_buffer *out)
 {
-    struct cs_buffer rows = {0};
+    struct table table = {.heading = heading, .columns = SIZE_MAX};
     for (size_t i = 0; i < json_array_size(members); i++) {
         for (const char *const *field = fields; *field != NULL; field++) {
             add_cell(json_object_get(json_array_get(members, i), *field),
-                     field[1] != NULL ? "\t" : "\n", &rows);
+                     field[1] != NULL ? "\t" : "\n", &table.rows);
         }
     }
-    table_align(&(struct table){.heading = heading, .columns = SIZE_MAX}, &rows);
-    buffer_append(out, rows.data, rows.bytes);
-    buffer_fini(&rows);
+    table_flush(&table, out);
 }
 
 void member_rows_add_fields(const json_t *members, struct cs_buffer *out)
@@ -117,9 +115,9 @@ void member_rows_add_overview(const json_t *members,
                               size_t columns,
                               struct cs_buffer *out)
 {
-    struct table table = {.heading = "NAME\tROLE\tSTATE\tLAG\tSILENT FOR\t?URL\t?RELEASE",
+    struct table table = {.heading =
+                              "NAME\tROLE\tSTATE\tLAG\t?SILENT FOR\t?URL\t?RELEASE",
                           .columns = columns};
-    struct cs_buffer rows = {0};
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         // A node that cannot serve does not know how far the others have got.
@@ -127,9 +125,9 @@ void member_rows_add_overview(const json_t *members,
             cannot_serve(member) ? NULL : json_object_get(member, "behind");
         const json_t *silent_ms = json_object_get(member, "unheard_ms");
         const json_t *url = json_object_get(member, "url");
-        add_cell(json_object_get(member, "name"), "\t", &rows);
-        add_role(member, &rows);
-        text_format(&rows, "\t%s\t%s\t",
+        add_cell(json_object_get(member, "name"), "\t", &table.rows);
+        add_role(member, &table.rows);
+        text_format(&table.rows, "\t%s\t%s\t",
                     !json_is_integer(behind) ? "-"
                     : json_integer_value(behind) == 0
                         ? "none"
@@ -138,11 +136,9 @@ void member_rows_add_overview(const json_t *members,
                         ? terminal_duration((uint64_t)json_integer_value(silent_ms)).text
                         : "-");
         add_cell(json_is_string(url) ? url : json_object_get(member, "client"), "\t",
-                 &rows);
+                 &table.rows);
         add_cell(json_object_get(json_object_get(member, "report"), "release"), "\n",
-                 &rows);
+                 &table.rows);
     }
-    table_align(&table, &rows);
-    buffer_append(out, rows.data, rows.bytes);
-    buffer_fini(&rows);
+    table_flush(&table, out);
 }

@@ -290,44 +290,41 @@ static bool print_text(const struct recovery *recovery)
     FILE *stream = output_messages(&recovery->output);
     struct error ballot = {0};
     format_ballot(replay->accepted, &ballot);
-    (void)fprintf(stream,
-                  "%s: revision %llu, %llu keys, written to %s\n"
-                  "accepted ballot: %s\nlength: %llu\ndecided: %llu\ncluster_id: %s\n\n"
-                  "%s\n\n%s\n"
-                  "%s recover --newest FILE... chooses among reports or backups.\n\n",
-                  settings->nodes[settings->node_index].name,
-                  (unsigned long long)replay->head.revision,
-                  (unsigned long long)kv_item_count(replay->kv), recovery->output.path,
-                  ballot.text, (unsigned long long)replay->head.slot,
-                  (unsigned long long)replay->decided,
-                  field_format_id(replay->head.cluster_id).text,
-                  describe_loss(recovery).text, CHOICE, hints_program(stdout));
-    (void)fputs("Next, stop all nodes and move their data directories aside; do not "
-                "delete them. ",
-                stream);
-    if (settings->as_etcd.is_on) {
-        (void)fputs(
-            "Restore the chosen file for each member that initial-cluster lists, on "
-            "its machine, then start them all:\n",
-            stream);
-    } else if (settings->node_count == 1) {
-        (void)fputs("Restore the chosen file on one node only, start it, and join any "
-                    "others to it with empty directories:\n",
-                    stream);
-    } else {
-        (void)fprintf(stream,
-                      "Restore the chosen file for each node that the settings list, on "
-                      "its machine%s, then start them all:\n",
-                      settings->is_file_cluster ? "" : " and with its PORT and CLUSTER");
-    }
+    terminal_say(stream,
+                 "%s: revision %llu, %llu keys, written to %s\n"
+                 "accepted ballot: %s\nlength: %llu\ndecided: %llu\ncluster_id: %s\n\n"
+                 "%s\n\n%s\n"
+                 "%s recover --newest FILE... chooses among reports or backups.\n\n",
+                 settings->nodes[settings->node_index].name,
+                 (unsigned long long)replay->head.revision,
+                 (unsigned long long)kv_item_count(replay->kv), recovery->output.path,
+                 ballot.text, (unsigned long long)replay->head.slot,
+                 (unsigned long long)replay->decided,
+                 field_format_id(replay->head.cluster_id).text,
+                 describe_loss(recovery).text, CHOICE, hints_program(stdout));
+    terminal_say(
+        stream,
+        "Next, stop all nodes and move their data directories aside; "
+        "do not delete them. %s:\n",
+        settings->as_etcd.is_on
+            ? "Restore the chosen file for each member that initial-cluster lists, "
+              "on its machine, then start them all"
+        : settings->node_count == 1
+            ? "Restore the chosen file on one node only, start it, and join any "
+              "others to it with empty directories"
+        : settings->is_file_cluster
+            ? "Restore the chosen file for each node that the settings list, on "
+              "its machine, then start them all"
+            : "Restore the chosen file for each node that the settings list, on "
+              "its machine and with its PORT and CLUSTER, then start them all");
     uint32_t founder_count = settings->node_count - (settings->is_unlisted ? 1 : 0);
     for (uint32_t seat = 0; seat < (settings->is_file_cluster ? founder_count : 1);
          seat++) {
         (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);
     }
-    (void)fprintf(stream,
-                  "\nOr run consens recover --force on the chosen node: it goes on as a "
-                  "cluster of one, which the others join.\n");
+    terminal_say(stream,
+                 "\nOr run consens recover --force on the chosen node: it goes on as a "
+                 "cluster of one, which the others join.\n");
     if (terminal_is(stdout)) {
         (void)printf("For this node:\n  %s recover --force%s\n", hints_program(stdout),
                      node_options(recovery, settings->node_index).text);
@@ -358,7 +355,8 @@ static bool print_forced(const struct recovery *recovery, const char *kept_name)
         json_put_text(&json, "next", next);
         return json_print_line(&json);
     }
-    (void)printf(
+    terminal_say(
+        stdout,
         "%s: revision %llu, %llu keys, now a new cluster of one in %s\n"
         "Its old files are in %s; delete them once the cluster works.\n\n%s\n\n%s\n",
         settings->nodes[settings->node_index].name,

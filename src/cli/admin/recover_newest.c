@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/json.h"
 #include "cli/commands.h"
+#include "cli/terminal/terminal.h"
 #include "wal/fields.h"
 
 #include <stdio.h>
@@ -171,7 +172,7 @@ static bool print_text(const struct log_position *best, const char *why)
     if (!best->is_backup) {
         (void)printf("node: %s\n", best->node);
     }
-    (void)printf("\n%.*s\n", (int)strlen(why) - 1, why);
+    terminal_say(stdout, "\n%.*s\n", (int)strlen(why) - 1, why);
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 

@@ -136,10 +136,14 @@ static void print_json(const struct summary *summary)
 static void print_text(const struct summary *summary)
 {
     const struct snapshot_report *report = summary->report;
+    struct error size = {0};
+    if (terminal_is(stdout)) {
+        error_add(&size, " (%s)", terminal_bytes(report->head.file_bytes).text);
+    }
     (void)printf("revision: %llu\n"
                  "keys: %llu\n"
                  "slot: %llu\n"
-                 "bytes: %llu\n"
+                 "bytes: %llu%s\n"
                  "cluster_id: %s\n"
                  "written: %s\n"
                  "tokens: %llu\n"
@@ -147,9 +151,9 @@ static void print_text(const struct summary *summary)
                  "damaged places that cannot: %llu\n",
                  (unsigned long long)report->head.revision,
                  (unsigned long long)summary->keys, (unsigned long long)report->head.slot,
-                 (unsigned long long)report->head.file_bytes, summary->cluster_id.text,
-                 summary->written, (unsigned long long)summary->users,
-                 (unsigned long long)summary->healed,
+                 (unsigned long long)report->head.file_bytes, size.text,
+                 summary->cluster_id.text, summary->written,
+                 (unsigned long long)summary->users, (unsigned long long)summary->healed,
                  (unsigned long long)report->lost_count);
 }
 
@@ -232,7 +236,7 @@ static bool read_jump(const char *text, struct restore_order *order)
 
 static void print_restored(const struct settings *settings, const struct restored *seed)
 {
-    (void)printf("%s: revision %llu, %llu keys, origin %s, data in %s\n",
+    terminal_say(stdout, "%s: revision %llu, %llu keys, origin %s, data in %s\n",
                  settings->nodes[settings->node_index].name,
                  (unsigned long long)seed->revision, (unsigned long long)seed->keys,
                  field_format_id(seed->origin).text, settings->data_directory);
@@ -240,17 +244,21 @@ static void print_restored(const struct settings *settings, const struct restore
         (void)puts("The revision can jump again when the cluster forms");
     }
     if (settings->as_etcd.is_on) {
-        (void)puts(
+        terminal_say(
+            stdout,
             "Restore the same file for each member that initial-cluster lists, then "
-            "start them all");
+            "start them all\n");
     } else if (settings->node_count > 1) {
-        (void)printf("Restore the same file for each of the %u nodes, then start them "
+        terminal_say(stdout,
+                     "Restore the same file for each of the %u nodes, then start them "
                      "all. They form a new cluster once all nodes with this origin have "
                      "connected\n",
                      settings->node_count);
     } else {
-        (void)puts("The settings list only this node, so it begins a cluster of one. Do "
-                   "not restore on other nodes: join them to it with empty directories");
+        terminal_say(
+            stdout,
+            "The settings list only this node, so it begins a cluster of one. Do "
+            "not restore on other nodes: join them to it with empty directories\n");
     }
 }
 

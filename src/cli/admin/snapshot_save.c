@@ -26,7 +26,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
@@ -245,9 +244,8 @@ static int write_part(struct save *save, struct cs_view part)
         return fail_output(&error);
     }
     if (save->has_progress) {
-        (void)fprintf(stderr, "%llu of %llu MiB%c",
-                      (unsigned long long)(save->output.bytes + MIB - 1) / MIB,
-                      (unsigned long long)(save->head.file_bytes + MIB - 1) / MIB,
+        (void)fprintf(stderr, "%8s of %s%c", terminal_bytes(save->output.bytes).text,
+                      terminal_bytes(save->head.file_bytes).text,
                       save->output.bytes < save->head.file_bytes ? '\r' : '\n');
     }
     return CLI_OK;
@@ -565,6 +563,7 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
     struct etcd_url url;
     int code = target_read_credential(remote->command, &remote->target);
     hints_note(remote);
+    terminal_wrap_messages(hints_complete);
     code = code == CLI_OK ? etcd_url_find(remote, (uint32_t)save.timeout_ms, &url) : code;
     if (code == CLI_OK) {
         save.url = &url;

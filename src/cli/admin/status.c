@@ -125,18 +125,16 @@ static void lay_out(struct layout *layout, char byte)
 }
 
 /* The JSON is reformatted without being interpreted, so fields of later releases appear too. */
-static void lay_out_status(const struct consens_answer *answer, struct cs_buffer *out)
+static void lay_out_status(struct cs_view status, struct cs_buffer *out)
 {
     struct layout layout = {.out = out, .indent = -STEP};
-    const char *json = answer->value;
-    size_t bytes = answer->value_bytes;
     bool is_in_string = false;
-    for (size_t i = 0; i < bytes; i++) {
-        unsigned char byte = (unsigned char)json[i];
-        bool is_escaped = is_in_string && byte == '\\' && i + 1 < bytes;
+    for (size_t i = 0; i < status.bytes; i++) {
+        uint8_t byte = status.data[i];
+        bool is_escaped = is_in_string && byte == '\\' && i + 1 < status.bytes;
         if (is_escaped) {
             put_char(&layout, '\\');
-            byte = (unsigned char)json[++i];
+            byte = status.data[++i];
         } else if (byte == '"') {
             is_in_string = !is_in_string;
             continue;
@@ -151,10 +149,10 @@ static void lay_out_status(const struct consens_answer *answer, struct cs_buffer
 }
 
 /* People read pipes too. Without its endpoints, advice would act on another cluster. */
-static void print_status(const struct consens_answer *answer)
+static void print_status(struct cs_view status)
 {
     struct cs_buffer lines = {0};
-    lay_out_status(answer, &lines);
+    lay_out_status(status, &lines);
     buffer_append(&lines, "", 1);
     const char *line = (const char *)lines.data;
     while (*line != '\0') {
@@ -282,12 +280,11 @@ static void print_reach(const json_t *status)
         oldest >= json_integer_value(json_object_get(status, "revision"))) {
         (void)puts("History here: no earlier revision");
     } else if (history != NULL) {
-        (void)printf("History here: back to revision %lld", oldest > 0 ? oldest : 1);
-        if (timestamp_parse(in_json_view(json_object_get(status, "history_since")),
-                            &time_s)) {
-            (void)printf(", by time to %s", local_time_format(time_s).text);
-        }
-        (void)putchar('\n');
+        const bool has_time = timestamp_parse(
+            in_json_view(json_object_get(status, "history_since")), &time_s);
+        terminal_say(stdout, "History here: back to revision %lld%s%s\n",
+                     oldest > 0 ? oldest : 1, has_time ? ", by time to " : "",
+                     has_time ? local_time_format(time_s).text : "");
     }
 }
 
@@ -324,28 +321,6 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
     (void)puts("all fields.");
 }
 
-/* `omitted` has the beginnings of the fields to leave out with their items, and ends with NULL. */
-static void print_fields(const struct consens_answer *answer, const char *const *omitted)
-{
-    struct cs_buffer lines = {0};
-    bool is_omitted = false;
-    lay_out_status(answer, &lines);
-    for (size_t at = 0; at < lines.bytes;) {
-        uint8_t *line = lines.data + at;
-        const uint8_t *end = memchr(line, '\n', lines.bytes - at);
-        size_t bytes = (size_t)(end - line);
-        is_omitted = is_omitted && line[0] == ' ';
-        for (const char *const *field = omitted; *field != NULL; field++) {
-            is_omitted = is_omitted ||
-                         view_begins_with(view_of(line, bytes), view_of_text(*field));
-        }
-        escape_mask(line, bytes);
-        console_write(line, is_omitted ? 0 : bytes + 1);
-        at += bytes + 1;
-    }
-    buffer_fini(&lines);
-}
-
 /* The summary, the table and the warnings, and then the other fields or a footer. */
 static void print_overview(const struct remote *remote,
                            struct source source,
@@ -353,7 +328,6 @@ static void print_overview(const struct remote *remote,
 {
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     const json_t *summary = json_object_get(status, "summary");
-    const char *omitted[5] = {"summary: ", "warnings: ", "findings: "};
     // Earlier releases send no summary.
     bool is_short = json_is_string(summary) && !remote->shows_all;
     const struct winsize size = terminal_size(stdout);
@@ -372,7 +346,7 @@ static void print_overview(const struct remote *remote,
             member_rows_add_details(members, &screen.lines);
             text_append(&screen.lines, "\n");
         }
-        omitted[3] = "members: ";
+        (void)json_object_del(status, "members");
     }
     json_decref(members);
     size_t hidden =
@@ -382,7 +356,12 @@ static void print_overview(const struct remote *remote,
     if (is_short) {
         print_footer(status, hidden);
     } else {
-        print_fields(answer, omitted);
+        (void)json_object_del(status, "summary");
+        (void)json_object_del(status, "warnings");
+        (void)json_object_del(status, "findings");
+        char *rest = text_of(json_incref(status)); // in ASCII, and thus without controls
+        print_status(view_of_text(rest));
+        free(rest);
     }
     json_decref(status);
 }
@@ -418,7 +397,7 @@ static int print(const struct remote *remote,
     } else if (terminal_is(stdout)) {
         print_overview(remote, source, answer);
     } else {
-        print_status(answer);
+        print_status(view_of(answer->value, answer->value_bytes));
     }
     return console_flush(CLI_OK);
 }

@@ -12,6 +12,7 @@
 #include "cli/console.h"
 #include "cli/remote/input.h"
 #include "cli/remote/remote.h"
+#include "cli/terminal/table.h"
 #include "client/client.h"
 #include "client/request.h"
 #include "fs/files.h"
@@ -60,8 +61,9 @@ static bool put_grants(const json_t *user, const char *word, struct cs_buffer *r
 }
 
 /* Appends a line like `web  read "config/", write "web/", monitor`. */
-static bool put_user(const json_t *user, struct cs_buffer *out)
+static bool put_user(const json_t *user, struct table *table)
 {
+    struct cs_buffer *out = &table->rows;
     static const char *const FLAGS[] = {"monitor", "admin", "https_only"};
     const json_t *name = json_object_get(user, "name");
     struct cs_buffer rights = {0};
@@ -79,8 +81,8 @@ static bool put_user(const json_t *user, struct cs_buffer *out)
     }
     escape_append(out, json_is_null(name) ? view_of_text("-") : in_json_view(name));
     do {
-        text_append(out, " ");
-    } while (out->bytes - start < NAME_COLUMN);
+        text_append(out, table->heading != NULL ? "\t" : " ");
+    } while (table->heading == NULL && out->bytes - start < NAME_COLUMN);
     text_append(&rights, rights.bytes > 0 ? "\n" : "no rights\n");
     buffer_append(out, rights.data, rights.bytes);
     buffer_fini(&rights);
@@ -96,20 +98,20 @@ static void print_json(const struct remote *remote, const struct consens_answer 
 /* Prints the JSON itself if it cannot be parsed, so that no token is ever left out. */
 static void print_users(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct cs_buffer lines = {0};
+    struct table table = table_of("NAME\tRIGHTS");
     json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
     const json_t *users = json_object_get(body, "tokens");
     bool is_read =
-        remote->operation == OP_WHOAMI ? put_user(body, &lines) : json_is_array(users);
+        remote->operation == OP_WHOAMI ? put_user(body, &table) : json_is_array(users);
     for (size_t i = 0; is_read && i < json_array_size(users); i++) {
-        is_read = put_user(json_array_get(users, i), &lines);
+        is_read = put_user(json_array_get(users, i), &table);
     }
     if (is_read) {
-        console_write(lines.data, lines.bytes);
+        table_print(&table);
     } else {
         print_json(remote, answer);
     }
-    buffer_fini(&lines);
+    buffer_fini(&table.rows);
     json_decref(body);
 }
 

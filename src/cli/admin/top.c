@@ -16,7 +16,6 @@
 #include "wire/top_json.h"
 
 #include <poll.h>
-#include <unistd.h>
 
 enum { REFRESH_MS = 2000 };
 
@@ -128,10 +127,11 @@ static int show_callers(struct link *link, const char *hint)
     (void)add_unreached(report, &text);
     top_view_add_brakes(report, &text);
     text_append(&text, "\n");
-    top_view_add_callers(report, &text);
     if (is_live(link->remote)) {
+        top_view_add_table(report, &text);
         top_view_draw(view_of_buffer(&text));
     } else {
+        top_view_add_callers(report, &text);
         print(link->remote, report, view_of_buffer(&text));
     }
     buffer_fini(&text);

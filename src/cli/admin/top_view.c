@@ -9,6 +9,7 @@
 #include "base/extremes.h"
 #include "base/text.h"
 #include "cli/console.h"
+#include "cli/terminal/table.h"
 #include "cli/terminal/terminal.h"
 #include "wire/in_json.h"
 
@@ -36,6 +37,31 @@ void top_view_add_names(const json_t *names, struct cs_buffer *out)
         text_append(out, i > 0 ? ", " : "");
         escape_append(out, in_json_view(json_array_get(names, i)));
     }
+}
+
+void top_view_add_table(const json_t *report, struct cs_buffer *out)
+{
+    const json_t *rows = json_object_get(report, "callers");
+    struct table table =
+        table_of("CALLER\t>REQUESTS/S\t?>REFUSED/S\t>WORK\t?>DATA/S\t"
+                 "?>WATCHES\t?>WAITING\t?>CONNECTIONS\t?>MEMORY\t~COSTLIEST");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const json_t *costliest = json_object_get(row, "costliest");
+        struct error request = {0};
+        error_add(&request, "%s %s", text_of(costliest, "operation"),
+                  text_of(costliest, "key"));
+        escape_append(&table.rows, view_of_text(text_of(row, "caller")));
+        text_format(&table.rows, "\t%lld\t%lld\t%.1f%%\t%s\t%lld\t%lld\t%lld\t%s\t",
+                    number_of(row, "requests"), number_of(row, "refusals"),
+                    (double)number_of(row, "work_us") / 1e4,
+                    terminal_bytes((uint64_t)number_of(row, "bytes")).text,
+                    number_of(row, "watches"), number_of(row, "waiting"),
+                    number_of(row, "connections"),
+                    terminal_bytes((uint64_t)number_of(row, "address_bytes")).text);
+        add_line(&request, &table.rows);
+    }
+    table_flush(&table, out);
 }
 
 void top_view_add_callers(const json_t *report, struct cs_buffer *out)
@@ -87,6 +113,10 @@ void top_view_add_brakes(const json_t *report, struct cs_buffer *out)
 /* Overwrites the screen in place. It omits the lines that would scroll the heading away. */
 void top_view_draw(struct cs_view lines)
 {
+    if (!terminal_has_controls(stdout)) {
+        (void)printf("%.*s\n", (int)lines.bytes, (const char *)lines.data);
+        return;
+    }
     const struct winsize size = terminal_size(stdout);
     struct cs_view line;
     struct cs_buffer screen = {0};

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 
 enum {
+    PAGE_BYTES = 4096, // of rows that a terminal gets at once, so that they align
     WRITES_DEFAULT = 1000,
     WRITES_MAX = 10000, // each takes memory, and a request for its time
 };
@@ -39,8 +40,8 @@ static void print_change(struct history_walk *walk,
     const struct prefix_write write = {change.revision, time_s,
                                        .event = items_name_event(change.reason)};
     const struct cs_view value = view_of(read->value, read->value_bytes);
-    struct cs_buffer line = {0};
-    struct json json = walk_begin_line(walk, &write, &line);
+    struct cs_buffer *line = &walk->table.rows;
+    struct json json = walk_begin_line(walk, &write);
     walk->since_s = time_s != 0 ? time_s : walk->since_s;
     if (walk->remote->is_json) {
         if (is_put) {
@@ -48,11 +49,13 @@ static void print_change(struct history_walk *walk,
         }
         json_close_line(&json);
     } else {
-        text_append(&line, is_put ? "\t" : "");
-        escape_append(&line, value);
-        text_append(&line, "\n");
+        text_append(line, is_put ? "\t" : "");
+        escape_append(line, value);
+        text_append(line, "\n");
     }
-    console_print(&line);
+    if (walk->table.heading == NULL || line->bytes >= PAGE_BYTES) {
+        table_print(&walk->table);
+    }
 }
 
 /* Prints the last change up to the read's revision. CLI_NOT_FOUND: the history has none. */
@@ -98,6 +101,8 @@ static int print_changes(struct history_walk *walk)
         code = step(walk, consens_future_get(future));
         consens_future_destroy(&future);
     } while (code == CLI_OK && ++count < walk->limit && walk->cursor > 0);
+    table_print(&walk->table);
+    code = code != CLI_IO_ERROR ? console_flush(code) : code;
     if (code == CLI_NOT_FOUND && walk->oldest > 1) {
         log_message(
             "consens history: the node's history begins at revision %" PRIu64 "%s",
@@ -144,6 +149,10 @@ int cli_run_history(struct remote *remote)
     struct history_walk walk = {.remote = remote,
                                 .key = view_of_text(remote->arguments.values[0]),
                                 .limit = limit};
+    if (!remote->is_json) {
+        walk.table = table_of(remote->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\tKEYS"
+                                                : "REVISION\tTIME\tAGE\tEVENT\tVALUE");
+    }
     struct error error = {0};
     if (remote->since != NULL && !read_since(remote->since, &walk.since_s, &error)) {
         log_message("consens history: --since: \"%.64s\" %s", remote->since, error.text);

@@ -13,7 +13,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
 enum {
     PAUSE_S = 5 * 60, // separates two groups of writes, such as two deployments
@@ -65,11 +64,11 @@ static int collect_last_writes(struct history_walk *walk)
     return key_scan_run(&remote, walk->canvass.client, &scan);
 }
 
-static void print_write(const struct history_walk *walk, const struct prefix_write *write)
+static void print_write(struct history_walk *walk, const struct prefix_write *write)
 {
     const size_t shown = smaller(write->key_count, KEYS_SHOWN);
-    struct cs_buffer line = {0};
-    struct json json = walk_begin_line(walk, write, &line);
+    struct cs_buffer *line = &walk->table.rows;
+    struct json json = walk_begin_line(walk, write);
     if (walk->remote->is_json) {
         json_put_u64(&json, "count", write->key_count);
         json_open_array(&json, "keys");
@@ -78,15 +77,21 @@ static void print_write(const struct history_walk *walk, const struct prefix_wri
         }
         json_close_array(&json);
         json_close_line(&json);
-    } else {
-        (void)printf("\t%" PRIu64 " key%s", write->key_count, shown > 1 ? "s" : "");
-        for (size_t i = 0; i < shown; i++) {
-            text_append(&line, "\t");
-            escape_append(&line, view_of_buffer(&write->keys[i]));
-        }
-        text_append(&line, write->key_count > shown ? "\t...\n" : "\n");
+        return;
     }
-    console_print(&line);
+    const bool is_piped = walk->table.heading == NULL;
+    const char *separator = "\t";
+    if (is_piped || shown > 1) {
+        text_format(line, "\t%s", plural_of(write->key_count, "key").text);
+        separator = is_piped ? "\t" : ": ";
+    }
+    for (size_t i = 0; i < shown; i++) {
+        text_append(line, separator);
+        escape_append(line, view_of_buffer(&write->keys[i]));
+        separator = is_piped ? "\t" : ", ";
+    }
+    text_append(line, write->key_count > shown ? separator : "");
+    text_append(line, write->key_count > shown ? "...\n" : "\n");
 }
 
 /* The borders of a gap in the times count as a pause, unless the writes around it are close. */
@@ -158,6 +163,7 @@ static int print_writes(struct history_walk *walk)
             print_write(walk, write);
         }
     }
+    table_print(&walk->table);
     const int code = console_flush(walk->write_count > 0 ? CLI_OK : CLI_NOT_FOUND);
     if (walk->write_count > walk->limit) {
         log_message(

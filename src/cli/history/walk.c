@@ -4,8 +4,10 @@
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
+#include "cli/terminal/terminal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -191,20 +193,24 @@ int walk_collect(struct history_walk *walk)
 
 /* ---- output ---- */
 
-struct json walk_begin_line(const struct history_walk *walk,
-                            const struct prefix_write *write,
-                            struct cs_buffer *line)
+struct json walk_begin_line(struct history_walk *walk, const struct prefix_write *write)
 {
     const struct timestamp time = local_time_format(write->time_s);
-    struct json json = json_over(line);
+    struct json json = json_over(&walk->table.rows);
     if (walk->remote->is_json) {
         json_open_object(&json, NULL);
         json_put_u64(&json, "revision", write->revision);
         json_put_text(&json, "time", write->time_s != 0 ? time.text : NULL);
         json_put_text(&json, "event", write->event);
     } else {
-        (void)printf("%" PRIu64 "\t%s\t%s", write->revision,
-                     write->time_s != 0 ? time.text : "unknown", write->event);
+        text_format(&walk->table.rows, "%" PRIu64 "\t%s\t", write->revision,
+                    write->time_s != 0 ? time.text : "unknown");
+        if (walk->table.heading != NULL) {
+            const uint64_t age_s = minus(clock_wall_us() / 1000000, write->time_s);
+            text_format(&walk->table.rows, "%s\t",
+                        write->time_s != 0 ? terminal_duration(age_s * 1000).text : "-");
+        }
+        text_append(&walk->table.rows, write->event);
     }
     return json;
 }

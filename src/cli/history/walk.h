@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "cli/remote/canvass.h"
 #include "cli/remote/items.h"
+#include "cli/terminal/table.h"
 #include "client/request.h"
 
 #include <stdatomic.h>
@@ -45,6 +46,7 @@ struct history_walk {
     // Newest first; NULL without --prefix. One write beyond the limit shows that there are more.
     struct prefix_write *writes;
     size_t write_count;
+    struct table table; // the lines that are not printed yet
 };
 
 /*
@@ -71,10 +73,8 @@ void walk_add_key(struct history_walk *walk,
  * ones meanwhile, so the retries skip 1/64, 1/16, 1/4 and finally all of the range.
  */
 int walk_collect(struct history_walk *walk);
-/* Writes the columns that both forms of the command have. */
-struct json walk_begin_line(const struct history_walk *walk,
-                            const struct prefix_write *write,
-                            struct cs_buffer *line);
+/* Adds the columns that both forms of the command have to the table. */
+struct json walk_begin_line(struct history_walk *walk, const struct prefix_write *write);
 /* Without a known time, the command names the backup of a day ago. */
 void walk_explain_backups(const struct history_walk *walk);
 

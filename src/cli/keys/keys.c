@@ -19,7 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 // The extra byte reveals an oversized value.
 enum { READ_BYTES = CONSENS_VALUE_BYTES_MAX + 1 };

@@ -22,7 +22,6 @@
 #include "node/starting/backup.h"
 
 #include <string.h>
-#include <unistd.h>
 
 enum { HEADS_AT_ONCE = 250, WRITTEN_BYTES = 64 * 1024 };
 
@@ -170,7 +169,9 @@ static void write_out(struct list_output *listing)
         console_show_progress(listing->keys, UINT64_MAX);
     }
     if (listing->out.bytes > 0 && listing->table.heading != NULL) {
-        table_align(&listing->table, &listing->out);
+        listing->table.rows = listing->out;
+        listing->out = (struct cs_buffer){0};
+        table_print(&listing->table);
     }
     if (listing->out.bytes > 0) {
         (void)fwrite(listing->out.data, 1, listing->out.bytes,
@@ -404,10 +405,10 @@ int cli_run_list(struct remote *remote)
                                   .shows_leases = is_long,
                                   .is_long = is_long,
                                   .has_values = !scan.is_keys_only};
-    if (listing.is_terminal && is_long) {
+    if (is_long) {
         listing.table = table_of(listing.has_values ? "KEY\tTTL\tREVISION\t~VALUE"
                                                     : "KEY\tTTL\tREVISION");
-    } else if (listing.is_terminal && remote->shows_sizes && !remote->is_json) {
+    } else if (remote->shows_sizes && !remote->is_json) {
         // The last group comes after the last page, and must not shift the columns.
         listing.table = table_of(">    SIZE\t>    KEYS\tNAME");
     }

@@ -25,7 +25,6 @@
 #include "client/request.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 // clang-format off
 #define YES_OPTION                                                                       \
@@ -49,16 +48,17 @@ const struct cli_option cli_rollback_options[] = {
 
 static const struct {
     const char *word;
+    enum tone tone;
     const char *reason; // of a skip, for programs
     const char *text;   // and for people
 } ACTIONS[REVERT_ACTIONS] = {
-    [REVERT_CREATE] = {.word = "create"},
-    [REVERT_UPDATE] = {.word = "update"},
-    [REVERT_DELETE] = {.word = "delete"},
-    [REVERT_SKIP_CHANGED] = {"skip", "changed", "it has changed since"},
-    [REVERT_SKIP_EXPIRING] = {"skip", "expiring",
+    [REVERT_CREATE] = {.word = "create", .tone = TONE_GOOD},
+    [REVERT_UPDATE] = {.word = "update", .tone = TONE_BOLD},
+    [REVERT_DELETE] = {.word = "delete", .tone = TONE_BAD},
+    [REVERT_SKIP_CHANGED] = {"skip", TONE_WARNING, "changed", "it has changed since"},
+    [REVERT_SKIP_EXPIRING] = {"skip", TONE_WARNING, "expiring",
                               "it has or had a TTL, an owner or a lease"},
-    [REVERT_SKIP_OWNING] = {"skip", "owning", "it owns other keys"},
+    [REVERT_SKIP_OWNING] = {"skip", TONE_WARNING, "owning", "it owns other keys"},
 };
 
 enum { PREVIEW_BYTES = 24 * 1024 }; // of changed lines, for each of the three actions
@@ -80,6 +80,14 @@ struct rollback {
 
 /* ---- output ---- */
 
+static void
+add_action(struct cs_buffer *out, const struct revert *revert, const char *key)
+{
+    const struct cs_view word = view_of_text(ACTIONS[revert->action].word);
+    terminal_paint(out, ACTIONS[revert->action].tone, word);
+    text_format(out, "%*s %s:", (int)(strlen("create") - word.bytes), "", key);
+}
+
 /*
  * Prints a change in one line. If that cannot show the values exactly, their changed lines replace
  * it on a terminal, and otherwise go to stderr, because scripts read stdout.
@@ -89,9 +97,9 @@ print_change(struct rollback *rollback, const char *key, const struct revert *re
 {
     const struct cs_view current = view_of_buffer(&revert->current);
     const struct cs_view wanted = revert->write->base.command.op.value;
-    const char *word = ACTIONS[revert->action].word;
     FILE *stream = terminal_is(stdout) ? stdout : stderr;
     struct cs_buffer lines = {0};
+    struct cs_buffer out = {0};
     char from[TEXT_SHOWN_BYTES];
     char to[TEXT_SHOWN_BYTES];
     text_show(current, from);
@@ -100,14 +108,29 @@ print_change(struct rollback *rollback, const char *key, const struct revert *re
     const bool has_lines =
         is_hidden && rollback->shown_bytes[revert->action] < PREVIEW_BYTES;
     if (!has_lines || stream != stdout) {
-        (void)printf("%-6s %s: \"%s%s%s\"\n", word, key, from,
-                     revert->action == REVERT_UPDATE ? "\" -> \"" : "", to);
+        add_action(&out, revert, key);
+        text_append(&out, " \"");
+        terminal_paint(&out, TONE_BAD, view_of_text(from));
+        text_append(&out, revert->action == REVERT_UPDATE ? "\" -> \"" : "");
+        terminal_paint(&out, TONE_GOOD, view_of_text(to));
+        text_append(&out, "\"\n");
+        console_print(&out);
     }
     if (has_lines) {
         diff_append(&lines, current, wanted);
+        add_action(&out, revert, key);
+        for (struct cs_view line, rest = view_of_buffer(&lines);
+             text_take_part(&rest, '\n', &line);) {
+            text_append(&out, "\n");
+            terminal_paint(&out,
+                           line.data[2] == '-'   ? TONE_BAD
+                           : line.data[2] == '+' ? TONE_GOOD
+                                                 : TONE_PLAIN,
+                           line);
+        }
         (void)fflush(stdout);
-        (void)fprintf(stream, "%-6s %s:\n%.*s", word, key, (int)lines.bytes,
-                      (const char *)lines.data);
+        (void)fprintf(stream, "%.*s\n", (int)out.bytes, (const char *)out.data);
+        buffer_fini(&out);
     }
     rollback->shown_bytes[revert->action] += has_lines ? strlen(key) + lines.bytes : 0;
     rollback->unshown_count += is_hidden && !has_lines;
@@ -144,8 +167,10 @@ report_key(struct rollback *rollback, struct cs_view key, const struct revert *r
     escape_append(&line, key);
     buffer_append(&line, "", 1);
     if (is_skipped) {
-        (void)printf("skip   %s: %s\n", (const char *)line.data,
-                     ACTIONS[revert->action].text);
+        struct cs_buffer out = {0};
+        add_action(&out, revert, (const char *)line.data);
+        text_format(&out, " %s\n", ACTIONS[revert->action].text);
+        console_print(&out);
     } else {
         print_change(rollback, (const char *)line.data, revert);
     }
@@ -166,12 +191,16 @@ static void print_totals(const struct rollback *rollback)
         json_put_u64(&json, "revision", rollback->reverts.revision);
         (void)json_print_line(&json);
     } else {
-        (void)printf(is_confirmed
-                         ? "%llu created, %llu updated, %llu deleted, %llu skipped\n"
-                         : "%llu to create, %llu to update, %llu to delete, %llu "
-                           "to skip. Nothing is written without --yes\n",
-                     counts[REVERT_CREATE], counts[REVERT_UPDATE], counts[REVERT_DELETE],
-                     counts[REVERT_SKIP_CHANGED]);
+        (void)printf(
+            is_confirmed
+                ? "%llu created, %llu updated, %llu deleted, %llu skipped\n"
+                : "%llu to create, %llu to update, %llu to delete, %llu to skip.",
+            counts[REVERT_CREATE], counts[REVERT_UPDATE], counts[REVERT_DELETE],
+            counts[REVERT_SKIP_CHANGED]);
+        if (!is_confirmed) {
+            (void)printf("%cNothing is written without --yes\n",
+                         terminal_is(stdout) ? '\n' : ' ');
+        }
     }
 }
 

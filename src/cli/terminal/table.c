@@ -2,6 +2,7 @@
 
 #include "base/extremes.h"
 #include "base/text.h"
+#include "cli/console.h"
 #include "cli/terminal/terminal.h"
 
 enum { GAP = 2, CUT_COLUMNS_MIN = 12 };
@@ -16,7 +17,8 @@ struct column {
 
 struct table table_of(const char *heading)
 {
-    return (struct table){.heading = heading, .columns = terminal_size(stdout).ws_col};
+    return (struct table){.heading = terminal_is(stdout) ? heading : NULL,
+                          .columns = terminal_size(stdout).ws_col};
 }
 
 /* Appends the row of titles, and returns their number. */
@@ -94,20 +96,30 @@ static void add_row(const struct table *table,
     text_append(out, "\n");
 }
 
-void table_align(struct table *table, struct cs_buffer *rows)
+void table_flush(struct table *table, struct cs_buffer *out)
 {
     struct column columns[TABLE_COLUMNS_MAX] = {0};
     struct cs_buffer page = {0};
     const size_t count = read_heading(table->heading, columns, &page);
     page.bytes = table->has_begun ? 0 : page.bytes;
-    buffer_append(&page, rows->data, rows->bytes);
+    buffer_append(&page, table->rows.data, table->rows.bytes);
+    buffer_fini(&table->rows);
     struct cs_view rest = view_of_buffer(&page);
     widen(table, columns, rest);
     omit_columns(table, columns, count);
     table->has_begun = true;
-    rows->bytes = 0;
     for (struct cs_view row; text_take_part(&rest, '\n', &row);) {
-        add_row(table, columns, row, rows);
+        add_row(table, columns, row, out);
     }
     buffer_fini(&page);
+}
+
+void table_print(struct table *table)
+{
+    struct cs_buffer lines = {0};
+    if (table->heading != NULL && table->rows.bytes > 0) {
+        table_flush(table, &lines);
+    }
+    console_print(&lines);
+    console_print(&table->rows);
 }

@@ -23,11 +23,14 @@ struct table {
     size_t columns;                   // of the screen; SIZE_MAX: unlimited
     size_t widths[TABLE_COLUMNS_MAX]; // start as 0, and grow from page to page
     bool has_begun;
+    struct cs_buffer rows; // of the next page
 };
 
-/* A table as wide as the terminal at stdout. */
+/* A table as wide as the terminal at stdout. If that is no terminal, it has no heading. */
 struct table table_of(const char *heading);
-/* Replaces a page of rows by its aligned form. The first page gets the heading, even if empty. */
-void table_align(struct table *table, struct cs_buffer *rows);
+/* Appends the aligned rows to `out`, and frees them. The first page gets the heading. */
+void table_flush(struct table *table, struct cs_buffer *out);
+/* The same to stdout, if there are rows. Without a heading they stay as they are, for a pipe. */
+void table_print(struct table *table);
 
 #endif

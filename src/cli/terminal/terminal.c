@@ -54,7 +54,7 @@ struct winsize terminal_size(FILE *stream)
 
 void terminal_paint(struct cs_buffer *out, enum tone tone, struct cs_view text)
 {
-    if (tone != TONE_PLAIN && terminal_has_color(stdout)) {
+    if (tone != TONE_PLAIN && text.bytes > 0 && terminal_has_color(stdout)) {
         text_format(out, "\033[%dm%.*s\033[0m", (int)tone, (int)text.bytes,
                     (const char *)text.data);
     } else {
@@ -199,11 +199,11 @@ struct plural terminal_duration(uint64_t duration_ms)
     static const struct {
         const char *name;
         uint64_t ms;
-    } UNITS[] = {{"d", 86400000}, {"h", 3600000}, {"min", 60000}, {"s", 1000}, {"ms", 1}};
+    } UNITS[] = {{"d", 86400000}, {"h", 3600000}, {"min", 60000}, {"s", 1000}};
     struct plural shown;
     size_t unit = 0;
     // "1 h" could hide another 59 minutes, so a unit begins at two.
-    while (UNITS[unit].ms > 1 && duration_ms < 2 * UNITS[unit].ms) {
+    while (UNITS[unit].ms > 1000 && duration_ms < 2 * UNITS[unit].ms) {
         unit++;
     }
     (void)snprintf(shown.text, sizeof shown.text, "%llu %s",

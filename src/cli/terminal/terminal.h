@@ -49,7 +49,7 @@ void terminal_wrap_messages(size_t (*edit)(char text[LOG_LINE_BYTES]));
 
 /* "512 B", "1.2 MiB" or "40 GiB". */
 struct plural terminal_bytes(uint64_t bytes);
-/* "9 ms", "90 s", "3 min", "5 h" or "12 d", rounded down. */
+/* "90 s", "3 min", "5 h" or "12 d", rounded down. */
 struct plural terminal_duration(uint64_t duration_ms);
 
 #endif

@@ -27,5 +27,5 @@ counts 'the client port' "$consens" snapshot save file --endpoints "$(url 0)"
 counts 'HTTP' curl -sfo file "$(url 0)/-/snapshot"
 counts 'a client URL' "$consens" snapshot save file --endpoints "$client_url"
 counts 'etcdctl' etcdctl --endpoints "$client_url" snapshot save file.db
-like 'a terminal shows the age' 'Last backup: [0-9]+ m?s ago' \
+like 'a terminal shows the age' 'Last backup: [0-9]+ s ago' \
     "$(/usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" status --endpoints "$(url 0)" </dev/null)"

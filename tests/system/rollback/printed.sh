@@ -10,7 +10,7 @@ contents() { c export "$1" | sed 's/,"revision":.*//' | md5sum; }
 run() { c "$@" >out 2>err; }
 # Runs the last line of stderr, without the variables that name the cluster.
 follow() { local line && line=$(tail -1 err) && env -i TMPDIR="$TMPDIR" bash -c "${line/\/var\/backups\/consens/backups}" >out 2>err; }
-on_terminal() { /usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" "$@" </dev/null | sed 's/.*\x1b\[K//; s/\r//g'; }
+on_terminal() { /usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" "$@" </dev/null | sed 's/\r$//; s/.*\r//'; }
 fill() { seq -f '{"key":"'"$1"'%04g","value":"'"$(printf "%0$3d" 0)"'"}' "$2" | c import >out 2>&1; }
 export TZ=UTC TMPDIR=$work/tmp CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000))
 start 0 CONSENS_LIMITS_MEMORY=1M

@@ -124,7 +124,7 @@ enter() { # COMMAND: on a terminal, whose content is then in $screen
 }
 go_back() { # WHAT PREFIX STATE
     enter "consens history --prefix $2 --since 'yesterday $since'"
-    like "$1: the list has what changed and when" "18:4.:..\+01:00.put.1 key.$2db.yaml" "$screen"
+    like "$1: the list has what changed and when" "18:4.:..\+01:00 .* put +$2db.yaml" "$screen"
     list=$screen
     enter "$(grep -m 1 -A 1 'a rollback to' <<<"$screen" | tail -n 1)"
     like "$1: the preview has the difference" 'pool: 0.*pool: 20.*broken' "${screen//$'\n'/ }"
