@@ -23,7 +23,7 @@ screen() { sed -E 's/\x1b\[[0-9;]*m//g; s/\r$//; s/.*\r//; s/\x1b\[K//g' "$1"; }
 # steady FILE: the same without what differs from run to run, which can also widen a column.
 steady() {
     screen "$1" | sed -E 's/[0-9]{4}-[0-9-]{5}[T ][0-9:]{8}Z?/TIME/g; s/id [0-9a-f]{16}/id ID/; s/(^ *|process )[0-9]+$/\1PID/' |
-        sed -E '/^app/! s/\b[0-9.]+ ?m?s\b/AGE/g; s/ +/ /g'
+        sed -E '/^app/! s/\b[0-9.]+ ?m?s\b/AGE/g; s/[0-9.]+ ([KMGT]i)?B\b/SIZE/g; s/ +/ /g'
 }
 shows() { [ "$(steady "$1.out")" = "$(steady "$1.expected")" ]; }
 check() { is "$(<"$1.command")" "$(steady "$1.expected")" "$(steady "$1.out")"; }
