@@ -437,7 +437,7 @@ is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
-    grep -vxE 'systemctl start consens-backup|consens (ca|help top|brake CALLER off|token (ls|root))' |
+    grep -vxE 'systemctl start consens-backup|consens (ca|history|help top|brake CALLER off|token (ls|root))' |
     grep -vx 'consens ready --wait 5m --node n1' |
     grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
     grep -vxE 'consens (sync|env|etcd|watch)' | # the folders deliver, start and watches run these
