@@ -240,7 +240,9 @@ parse_join_url(const char *text, struct settings *settings, struct error *out_er
             "HTTP address of a member, such as http://localhost:3000",
             why.text);
     }
-    address_format(scheme, &address, settings->join_url, sizeof settings->join_url);
+    // The host stays as typed, even localhost: a proxy chooses the site by it.
+    memcpy(settings->join_url, url, sizeof url);
+    memcpy(settings->join_url, scheme, strlen(scheme)); // in lower case
     if (is_https && settings->secret[0] == '\0') {
         return error_set(out_error,
                          "--join=%s needs the cluster's secret; pass its file with "

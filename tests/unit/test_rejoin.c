@@ -35,9 +35,9 @@ static void a_url_or_another_node_prevents_founding(void **state)
     load((struct settings_source){.file = "url.cfg"});
     assert_false(rejoin_is_missing(&settings));
     load((struct settings_source){.file = "url.cfg", .join = "true"});
-    assert_string_equal(settings.join_url, "http://127.0.0.1:4000");
+    assert_string_equal(settings.join_url, "http://localhost:4000");
     load((struct settings_source){.file = "url.cfg", .join = "http://localhost:5000"});
-    assert_string_equal(settings.join_url, "http://127.0.0.1:5000");
+    assert_string_equal(settings.join_url, "http://localhost:5000");
     load((struct settings_source){.file = "url.cfg", .join = "false"});
     assert_true(rejoin_is_missing(&settings) && !settings.is_join);
 }

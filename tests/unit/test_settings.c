@@ -244,7 +244,7 @@ static void a_new_node_needs_only_flags(void **state)
                                          .join = "HTTP://localhost:3000/",
                                          .is_replica = true};
     assert_directory(&good, "./consens-data/n4");
-    assert_string_equal(settings.join_url, "http://127.0.0.1:3000");
+    assert_string_equal(settings.join_url, "http://localhost:3000");
     assert_string_equal(settings.own_written.peer_advertise, "tcp://127.0.0.1:16000");
     assert_true(settings.is_join && settings.is_replica);
     assert_directory(&(struct settings_source){.node = "127.0.0.1:4000",

@@ -91,6 +91,15 @@ until_true 20 warns 2 'n2 holds the data of an earlier cluster' && until_true 20
 is "both say that it holds the data of an earlier cluster" 0 $?
 is "and the successor serves" v "$(curl -s -m 5 "$(url 1)/new")"
 
+# ---- a proxy chooses the site by the host, so that is sent as typed ----
+/usr/bin/python3 -c 'import socket, sys
+print(socket.create_server(("127.0.0.1", int(sys.argv[1]))).accept()[0].recv(4096).decode())' "${ports[4]}" >request &
+helpers+=($!)
+named 5 --data asking --join="http://localhost:${ports[4]}"
+until_true 20 grep -q Host: request
+like "--join keeps the name localhost" "Host: localhost:${ports[4]}" "$(<request)"
+kill_nine 5
+
 # ---- secure ----
 (umask 077 && printf '%064d\n' 1 >secret && printf '%064d\n' 2 >other)
 named 4 --secret secret
