@@ -19,7 +19,8 @@
 #include "config/shell_command.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -65,13 +66,12 @@ static const char *suggest_command(const char *name)
         lower[i] = is_upper ? (char)(name[i] + ('a' - 'A')) : name[i];
     }
     const char *nearest = name_find_nearest(lower, names, count + OTHER_NAME_COUNT);
-    const char *command = nearest;
     for (size_t i = 0; i < OTHER_NAME_COUNT; i++) {
         if (nearest == OTHER_NAMES[i].name) {
-            command = OTHER_NAMES[i].command;
+            return OTHER_NAMES[i].command;
         }
     }
-    return command;
+    return nearest;
 }
 
 static int reject_option(const char *name)
@@ -100,6 +100,8 @@ static int reject_command(const char *prefix, const char *name)
     return CLI_USAGE;
 }
 
+#define MANUALS_IN_SOURCE "config/docs/README.md in the source tree"
+
 // Each group of the overview begins at this row of the table of commands.
 static const char *const GROUPS[][2] = {
     {"server", "Run nodes"},
@@ -113,6 +115,14 @@ static const char *const GROUPS[][2] = {
 
 static void print_overview(FILE *stream)
 {
+    // The manuals are installed under the program's own prefix.
+    char program[PATH_MAX] = "";
+    char manuals[PATH_MAX + 32];
+    bool is_known = readlink("/proc/self/exe", program, sizeof program - 1) > 0;
+    // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
+    (void)snprintf(manuals, sizeof manuals, "%s/share/doc/consens/README.md",
+                   dirname(dirname(program)));
+    // NOLINTEND(concurrency-mt-unsafe)
     (void)fprintf(stream, "consens %s: a replicated key-value store\n\n",
                   RELEASE_VERSION);
     (void)fprintf(stream, "usage: consens COMMAND [OPTIONS]\n");
@@ -130,7 +140,8 @@ static void print_overview(FILE *stream)
                   "  curl -XGET localhost:3000/mykey\n"
                   "\nRun \"consens help COMMAND\" for details, and\n"
                   "\"consens help connection\" for endpoints and tokens.\n"
-                  "Manuals: /usr/share/doc/consens/README.md, or in /usr/local\n");
+                  "Manuals: %s\n",
+                  is_known && access(manuals, R_OK) == 0 ? manuals : MANUALS_IN_SOURCE);
 }
 
 int cli_run_help(int argc, char **argv)
@@ -211,17 +222,26 @@ static int run_command(const struct cli_command *command, int argc, char **argv)
     return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
 }
 
-/* True if, for this command, only long options and their values precede argv[index]. */
+/*
+ * True if only long options of this command and their values precede argv[index]. After an option
+ * that the command does not know, its name may be the value, so only --NAME=VALUE is let through.
+ */
 static bool follows_options(const struct cli_command *command, char **argv, int index)
 {
     struct cs_buffer words = {0};
     cli_append_words(&words, command);
-    buffer_append(&words, "", 1);
+    buffer_append(&words, " ", 2);
     int at = 1;
-    while (at < index && strncmp(argv[at], "--", 2) == 0 && argv[at][2] != '\0') {
-        char with_value[NAMES_BYTES_MAX];
-        (void)snprintf(with_value, sizeof with_value, "%s= ", argv[at]);
-        at += strstr((const char *)words.data, with_value) != NULL ? 2 : 1;
+    while (at < index && strncmp(argv[at], "--", 2) == 0) {
+        char word[NAMES_BYTES_MAX];
+        (void)snprintf(word, sizeof word, "%s= ", argv[at]);
+        bool takes_value = strstr((const char *)words.data, word) != NULL;
+        (void)snprintf(word, sizeof word, "%s ", argv[at]);
+        if (!takes_value && strchr(argv[at], '=') == NULL &&
+            strstr((const char *)words.data, word) == NULL) {
+            break;
+        }
+        at += takes_value ? 2 : 1;
     }
     buffer_fini(&words);
     return at == index;
@@ -255,7 +275,7 @@ int cli_main(int argc, char **argv)
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
-    hints_note_program(argc > 0 ? argv[0] : "consens");
+    hints_note_program(argc > 0 ? argv[0] : "consens", argc > 1 ? argv[1] : "");
     if (argc > 0 && shell_command_is_etcd(argv[0])) {
         if (argc < 2 || strcmp(argv[1], "consens") != 0) {
             return run_command(cli_find_command("etcd"), argc, argv);

@@ -17,6 +17,7 @@ is 'make install' 0 $?
 is 'everybody can read it, whatever the umask' '' "$(find "$to" ! -type l ! -perm -o=r)"
 [ -x "$to/bin/consens" ] || cat "$work/install.log"
 is 'the program runs' "$("$consens" version)" "$("$to/bin/consens" version)"
+is 'its help names its manuals' "Manuals: $to/share/doc/consens/README.md" "$("$to/bin/consens" help | tail -n 1)"
 like 'the unit starts that program' "^ExecStart=\"$to/bin/consens\" server" "$(cat "$to/lib/systemd/system/consens.service")"
 
 # ---- the example

@@ -74,6 +74,10 @@ static void options_may_precede_the_command(void **state)
         {{"consens", "--json", "--timeout=1s", "get"}, "consens get: the key is missing"},
         {{"consens", "--config", "del", "get"}, "consens get: the key is missing"},
         {{"consens", "--keep", "put", "del"}, "consens put: the value is missing"},
+        {{"consens", "--config", "version", "get"}, "consens get: the key is missing"},
+        {{"consens", "--json", "--config", "dev", "del"},
+         "consens del: the key is missing"},
+        {{"consens", "--write-out", "get", "k"}, "consens: no command follows"},
         {{"consens", "--keep", "3", "snapshot", "save"},
          "consens snapshot save: the file"},
         {{"consens", "--json", "snapshot"}, "consens snapshot: the subcommand"},
@@ -113,7 +117,7 @@ static void only_advised_commands_get_the_connection_options(void **state)
                    .account = {.name = "a", .password = "hidden"}}};
     char text[LOG_LINE_BYTES] = "\"consens top\" `consens token new` `consens topic` "
                                 "`consens ls --sizes` `consens top";
-    hints_note_program("./etcd");
+    hints_note_program("./etcd", "consens");
     hints_note(&REMOTE);
     log_set_rewriter(NULL);
     (void)hints_complete(text);

@@ -17,7 +17,8 @@
 #include <unistd.h>
 
 // The commands that messages advise for the same cluster, also those of nodes of earlier releases.
-#define ADVISED "consens @(ls|member|status|token rm|token root|top|whoami)[ \"`]*"
+#define ADVISED    "consens @(ls|member|status|token rm|token root|top|whoami)[ \"`]*"
+#define DESCRIPTOR "/@(dev/stdin|dev/fd/*|proc/self/fd/*)"
 
 enum { WORDS_BYTES = 128 * 1024 }; // holds all options with the longest paths, escaped
 
@@ -55,6 +56,16 @@ static void print_option(FILE *out, const char *name, const char *value)
     }
 }
 
+/*
+ * A descriptor, as from <(...), is gone when the advice is followed. The option stays, because
+ * without it the command would act on another cluster, or as another user.
+ */
+static void print_file(FILE *out, const char *name, const char *path)
+{
+    bool is_gone = path != NULL && fnmatch(DESCRIPTOR, path, FNM_EXTMATCH) == 0;
+    print_option(out, name, is_gone ? "FILE" : path);
+}
+
 static void print_number(const char *name, uint64_t number)
 {
     if (number > 0) {
@@ -63,18 +74,23 @@ static void print_number(const char *name, uint64_t number)
 }
 
 /*
- * Repeats sudo if it has started this program, because the user's shell cannot read the secret. A
- * shell that sudo has started needs none, and would lose its variables.
+ * Repeats sudo if its command line has this call, also behind env or timeout, because the user's
+ * shell cannot read the secret. A shell that sudo has started needs none, and would lose its
+ * variables. The name alone does not tell: in `sudo su consens` it is a user.
  */
-void hints_note_program(const char *path)
+void hints_note_program(const char *path, const char *first_argument)
 {
     FILE *out = fmemopen(program, sizeof program, "w+");
     CHECK(out != NULL);
     char command[ENVIRONMENT_TEXT_BYTES] = "";
     (void)environment_read("SUDO_COMMAND", command);
+    char call[ENVIRONMENT_TEXT_BYTES];
+    // GNU's basename() has no state. NOLINTBEGIN(concurrency-mt-unsafe)
+    (void)snprintf(call, sizeof call, "%s %s", basename(path), first_argument);
+    const bool has_call = strstr(command, call) != NULL;
     command[strcspn(command, " ")] = '\0';
-    // GNU's basename() has no state. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    if (strcmp(basename(command), basename(path)) == 0) {
+    if (has_call || strcmp(basename(command), basename(path)) == 0) {
+        // NOLINTEND(concurrency-mt-unsafe)
         char user[ENVIRONMENT_TEXT_BYTES];
         print_word(out, "sudo");
         print_option(out, "-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
@@ -97,16 +113,16 @@ void hints_note(const struct remote *remote)
     FILE *out = fmemopen(connection, sizeof connection, "w+");
     CHECK(out != NULL);
     print_option(out, "--endpoints", sources.endpoints);
-    print_option(out, "--config", sources.config);
+    print_file(out, "--config", sources.config);
     if (sources.secret != NULL && access(sources.secret, F_OK) == 0) {
-        print_option(out, "--secret", sources.secret); // a path, not a misplaced secret
+        print_file(out, "--secret", sources.secret); // a path, not a misplaced secret
     }
-    print_option(out, "--ca", sources.ca);
-    print_option(out, "--token-file", remote->target.token_file);
+    print_file(out, "--ca", sources.ca);
+    print_file(out, "--token-file", remote->target.token_file);
     print_option(out, "--user", sources.account != NULL ? sources.account->name : NULL);
-    print_option(out, "--cacert", remote->tls.authority);
-    print_option(out, "--cert", remote->tls.certificate);
-    print_option(out, "--key", remote->tls.key);
+    print_file(out, "--cacert", remote->tls.authority);
+    print_file(out, "--cert", remote->tls.certificate);
+    print_file(out, "--key", remote->tls.key);
     (void)fputs(remote->tls.trusts_any ? " --insecure-skip-tls-verify" : "", out);
     (void)fclose(out);
     log_set_rewriter(hints_complete);
@@ -143,7 +159,7 @@ void hints_print(const struct remote *remote, struct hint hint)
     if (prefix[0] != '-') {
         print_word(stderr, prefix);
     }
-    print_option(stderr, "--from", hint.backup);
+    print_file(stderr, "--from", hint.backup);
     print_option(stderr, "--at",
                  hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
     print_number("--revision", hint.revision);

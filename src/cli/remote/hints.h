@@ -15,7 +15,7 @@
 #define HINTS_BACKUP_DIRECTORY "/var/backups/consens" // of consens-backup.service
 
 /* Call it first, with argv[0]. */
-void hints_note_program(const char *path);
+void hints_note_program(const char *path, const char *first_argument);
 /*
  * The words before a command's name, such as `sudo ./consens`. Scripts parse results, so a stdout
  * that is no terminal gets `consens`.

@@ -63,6 +63,13 @@ gives 2 '.sudo consens member ls' sudo consens status --node n9 --config $file
 follows n3 member
 CONSENS_ENDPOINTS=$node gives 2 'consens member ls' consens status --node n9 --token-file "o p's"
 follows n3 member
+for wrapper in 'env LANG=C' 'timeout 60'; do
+    # shellcheck disable=SC2086 # several words
+    gives 2 '.sudo consens member ls' sudo $wrapper consens status --node n9 --config $file
+done
+SUDO_COMMAND='/usr/bin/su consens' gives 2 '["`]consens member ls' consens status --node n9 --config $file
+gives 2 'member ls .* --token-file FILE' consens status --node n9 --endpoints "$node" --token-file <(cat "o p's")
+gives 2 'member ls .* --token-file FILE' consens status --node n9 --endpoints "$node" --token-file /dev/stdin <"o p's"
 CONSENS_TOKEN=$root_token gives 2 "\"consens whoami --endpoints $node\"" consens token rm "$root_token" --endpoints "$node"
 kill_nine 2
 relays() { on_terminal sudo consens status --all --config $file >out && grep -q 'sudo consens status --node n2' out; }
@@ -75,4 +82,4 @@ like 'JSON has the words of the node' '.consens member rm. removes' "$(until_tru
 gives 0 'sudo consens snapshot restore' on_terminal sudo consens recover rescued --config consens.cfg --node n3
 follows 'cluster of one' 'recover --force'
 
-gives 0 'Run nodes: +server .*keys: +get .*Settings and help: +config .*doc/consens/README.md' consens help
+gives 0 'Run nodes: +server .*keys: +get .*Settings and help: +config .*config/docs/README.md in the source tree' consens help
