@@ -39,20 +39,20 @@ static uint32_t read_number(const char *text, uint32_t max)
     return value_parse(&rule, text, &value, &unused) ? (uint32_t)value.number : 0;
 }
 
-static bool read_count(const struct cli_arguments *arguments, uint32_t *out_count)
+static bool read_count(const struct cli_arguments *arguments, struct dev *dev)
 {
     if (!cli_allow_arguments("dev", arguments, 1, "see \"consens help dev\"")) {
         return false;
     }
-    *out_count = arguments->count == 0
-                     ? DEFAULT_NODES
-                     : read_number(arguments->values[0], SETTINGS_NODES_MAX);
-    if (*out_count == 0) {
+    const char *text = arguments->count > 0 ? arguments->values[0] : NULL;
+    dev->given.count = text;
+    dev->count = text == NULL ? DEFAULT_NODES : read_number(text, SETTINGS_NODES_MAX);
+    if (dev->count == 0) {
         log_message("consens dev: \"%s\" is not a number of nodes: use 1 to %d, as "
                     "in \"consens dev 3\"",
-                    arguments->values[0], SETTINGS_NODES_MAX);
+                    text, SETTINGS_NODES_MAX);
     }
-    return *out_count != 0;
+    return dev->count != 0;
 }
 
 /* The number of the last member. */
@@ -215,7 +215,9 @@ const struct cli_option cli_dev_options[] = {
      "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
      "so on. With another BASE, on each node's HTTP port + 1"},
     {"durability", "MODE", FIELD(durability), "sync (default), interval:TIME or none"},
-    {"log-level", "LEVEL", FIELD(log_level), "error, warn, info (default) or debug"},
+    {"log-level", "LEVEL", FIELD(log_level),
+     "error, warn, info or debug. Default: info, but a terminal\n"
+     "gets only errors and unexpected warnings"},
     {"adopt", NULL, FIELD(adopts), "accept data that was copied from elsewhere"},
     {.help =
          "\n"
@@ -234,20 +236,18 @@ const struct cli_option cli_dev_options[] = {
 int cli_run_dev(int argc, char **argv)
 {
     static struct dev dev; // the settings of seven nodes are too large for the stack
-    struct dev_options given = {0};
+    dev = (struct dev){0};
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, cli_dev_options, &given, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_dev_options, &dev.given, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    given.count = arguments.count > 0 ? arguments.values[0] : NULL;
-    dev = (struct dev){.given = given};
-    if (!read_count(&arguments, &dev.count)) {
+    if (!read_count(&arguments, &dev)) {
         return CLI_USAGE;
     }
-    dev.data = given.data != NULL ? given.data : "./consens-dev";
-    dev.chooses_ports = given.port != NULL && strcmp(given.port, "0") == 0;
-    dev.is_temporary = dev.chooses_ports && given.data == NULL;
+    dev.data = dev.given.data != NULL ? dev.given.data : "./consens-dev";
+    dev.chooses_ports = dev.given.port != NULL && strcmp(dev.given.port, "0") == 0;
+    dev.is_temporary = dev.chooses_ports && dev.given.data == NULL;
     if (dev.is_temporary && !make_temporary(&dev)) {
         return CLI_UNUSABLE;
     }

@@ -66,6 +66,8 @@ bool dev_claim_ports(const struct dev *dev,
 bool dev_fits_file(const char *path);
 /* Writes the members to the file, and loads their settings from it. Returns an exit code. */
 int dev_write_members(struct dev *dev);
+/* Writes the pid to DATA/NAME.pid, which is empty while the node is down. Ignores failures. */
+void dev_write_pid(const struct dev *dev, const struct dev_node *node);
 /* Drops a node that has exited from the members, and moves its data aside to free its name. */
 void dev_drop_member(struct dev *dev, struct dev_node *node);
 

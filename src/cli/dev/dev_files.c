@@ -226,8 +226,18 @@ static bool load_settings(const struct dev *dev, struct dev_node *node)
         log_message("%s", error.text);
         return false;
     }
-    node->settings.faults = node->faults;
     return true;
+}
+
+void dev_write_pid(const struct dev *dev, const struct dev_node *node)
+{
+    char path[DEV_PATH_BYTES];
+    (void)snprintf(path, sizeof path, "%s/%s.pid", dev->data, node->name);
+    FILE *file = fopen(path, "we");
+    if (file != NULL) {
+        (void)fprintf(file, node->pid > 0 ? "%ld\n" : "", (long)node->pid);
+        (void)fclose(file);
+    }
 }
 
 int dev_write_members(struct dev *dev)
@@ -237,21 +247,19 @@ int dev_write_members(struct dev *dev)
                     files_strerror(errno).text);
         return CLI_UNUSABLE;
     }
-    char *directory = realpath(dev->data, NULL);
-    bool is_written = directory != NULL && write_config(dev, directory);
-    if (!is_written) {
+    char directory[PATH_MAX];
+    if (realpath(dev->data, directory) == NULL || !write_config(dev, directory)) {
         log_message("consens dev: %s cannot be written: %s", dev->config,
                     files_strerror(errno).text);
+        return CLI_UNUSABLE;
     }
-    free(directory);
-    int code = is_written ? CLI_OK : CLI_UNUSABLE;
-    for (uint32_t i = 0; i < SETTINGS_NODES_MAX && code == CLI_OK; i++) {
-        if (dev->nodes[i].origin != DEV_ABSENT && !load_settings(dev, &dev->nodes[i])) {
-            code = CLI_USAGE;
-        }
+    bool are_loaded = true;
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX && are_loaded; i++) {
+        are_loaded =
+            dev->nodes[i].origin == DEV_ABSENT || load_settings(dev, &dev->nodes[i]);
     }
     dev->given.adopts = false;
-    return code;
+    return are_loaded ? CLI_OK : CLI_USAGE;
 }
 
 void dev_drop_member(struct dev *dev, struct dev_node *node)

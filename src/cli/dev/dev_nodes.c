@@ -1,4 +1,5 @@
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): MAP_ANONYMOUS, pipe2
+#define _GNU_SOURCE                                                                      \
+    1 // NOLINT(bugprone-reserved-identifier): MAP_ANONYMOUS, pipe2, FNM_EXTMATCH
 
 #include "cli/dev/dev_nodes.h"
 
@@ -6,12 +7,14 @@
 #include "base/level.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/terminal/terminal.h"
 #include "node/fetch.h"
 #include "node/server.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +23,11 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+// Information, and what `dev` reports itself: a node's addresses, and that a node is down.
+#define ROUTINE                                                                          \
+    "@(+([! ]) info|consens +([! ]): node|web page on|etcd's API on|"                    \
+    "* event=peer_lost|* name=unreachable) *"
 
 enum {
     READ_BYTES = 16 * 1024,
@@ -33,12 +41,10 @@ bool dev_node_init(struct dev_node *node)
                       // cppcheck-suppress invalidFunctionArg ; -1 is right here
                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     node->output = -1;
-    node->pid = 0;
     if (page == MAP_FAILED) {
         return false;
     }
     node->faults = page;
-    node->settings.faults = node->faults;
     return true;
 }
 
@@ -67,6 +73,7 @@ run_child(struct dev_node *node, pid_t parent, int output, const sigset_t *mask)
     CHECK(dup2(output, STDOUT_FILENO) >= 0);
     CHECK(dup2(output, STDERR_FILENO) >= 0);
     CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
+    node->settings.faults = node->faults;
     int code = server_run(&node->settings, RELEASE_VERSION);
     // The node's threads have ended. NOLINTNEXTLINE(concurrency-mt-unsafe)
     exit(code == 0 && server_was_removed() ? DEV_EXIT_REMOVED : code);
@@ -137,13 +144,17 @@ bool dev_node_reap(struct dev_node *node, int *out_status)
     return true;
 }
 
-static void print_line(const struct dev_node *node, bool is_coloured, size_t bytes)
+static void print_line(const struct dev_node *node, size_t bytes)
 {
-    static const int COLOURS[] = {36, 33, 35, 32, 34, 96, 93}; // one for each node
-    enum { COLOUR_COUNT = sizeof COLOURS / sizeof COLOURS[0] };
-    if (is_coloured) {
-        (void)fprintf(stderr, "\033[%dm%s |\033[0m ",
-                      COLOURS[(node->number - 1) % COLOUR_COUNT], node->name);
+    static const int COLOURS[SETTINGS_NODES_MAX] = {36, 33, 35, 32, 34, 96, 93};
+    char head[128];
+    (void)snprintf(head, sizeof head, "%.*s", (int)bytes, (const char *)node->line.data);
+    if (node->is_brief && fnmatch(ROUTINE, head, FNM_EXTMATCH) == 0) {
+        return;
+    }
+    if (terminal_has_color(stderr)) {
+        (void)fprintf(stderr, "\033[%dm%s |\033[0m ", COLOURS[node->number - 1],
+                      node->name);
     } else {
         (void)fprintf(stderr, "%s | ", node->name);
     }
@@ -151,35 +162,28 @@ static void print_line(const struct dev_node *node, bool is_coloured, size_t byt
     (void)fputc('\n', stderr);
 }
 
-void dev_node_print(struct dev_node *node, bool is_coloured)
+void dev_node_print(struct dev_node *node)
 {
     struct cs_buffer *line = &node->line;
-    while (node->output >= 0) {
+    for (ssize_t got = 1; got > 0 && node->output >= 0;) {
         uint8_t *to = buffer_extend(line, READ_BYTES);
-        ssize_t got = read(node->output, to, READ_BYTES);
+        got = read(node->output, to, READ_BYTES);
         line->bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
         if (got == 0) {
             (void)close(node->output);
             node->output = -1;
         }
-        if (got <= 0) {
-            break;
-        }
         const uint8_t *end = NULL;
         while ((end = memchr(line->data, '\n', line->bytes)) != NULL) {
-            print_line(node, is_coloured, (size_t)(end - line->data));
+            print_line(node, (size_t)(end - line->data));
             size_t taken = (size_t)(end - line->data) + 1;
             memmove(line->data, line->data + taken, line->bytes - taken);
             line->bytes -= taken;
         }
-        if (line->bytes > LINE_BYTES_MAX) {
-            print_line(node, is_coloured, line->bytes);
+        if (line->bytes > (got == 0 ? 0 : LINE_BYTES_MAX)) { // the last needs no newline
+            print_line(node, line->bytes);
             line->bytes = 0;
         }
-    }
-    if (node->output < 0 && line->bytes > 0) {
-        print_line(node, is_coloured, line->bytes);
-        line->bytes = 0;
     }
 }
 

@@ -28,13 +28,14 @@ enum dev_origin { DEV_ABSENT, DEV_FOUNDER, DEV_ADDED, DEV_ADDED_REPLICA };
 struct dev_node {
     enum dev_origin origin;
     bool is_joining; // it was added in this run, and has not been ready yet
+    bool is_brief;   // the routine lines of its log are not printed
     char name[DEV_NODE_NAME_BYTES]; // n1
     uint32_t number;                // 1
     uint32_t port;                  // of HTTP
     uint32_t peer_port;
     uint32_t client_port;
     uint32_t etcd_port;          // 0: off
-    struct settings settings;    // settings.faults equals `faults`
+    struct settings settings;    // in the child, settings.faults equals `faults`
     struct fault_switch *faults; // shared with the child
     pid_t pid;                   // 0: not running
     int output;                  // pipe from its stdout and stderr; -1: closed
@@ -58,7 +59,7 @@ void dev_node_signal(const struct dev_node *node, int number);
 bool dev_node_reap(struct dev_node *node, int *out_status);
 
 /* Copies the node's complete output lines to stderr, prefixed with its name. */
-void dev_node_print(struct dev_node *node, bool is_coloured);
+void dev_node_print(struct dev_node *node);
 
 /* True if GET /-/ready returns 200. Each step times out after half a second. */
 bool dev_node_is_ready(const struct dev_node *node);

@@ -12,6 +12,7 @@
 #include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/dev/dev.h"
+#include "cli/terminal/terminal.h"
 #include "config/shell_command.h"
 #include "fs/files.h"
 
@@ -53,8 +54,6 @@ struct run {
     sigset_t old_mask; // restored in the children
     pid_t parent;
     FILE *out; // for reports
-    bool colours_out;
-    bool colours_err;
     bool is_input_closed;
     char command[COMMAND_BYTES]; // the line of stdin so far
     size_t command_bytes;
@@ -63,19 +62,13 @@ struct run {
 
 /* ---- output ---- */
 
-static bool wants_colours(int descriptor)
-{
-    // No other thread exists. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    const char *no_colour = getenv("NO_COLOR");
-    return isatty(descriptor) == 1 && (no_colour == NULL || no_colour[0] == '\0');
-}
-
 __attribute__((format(printf, 2, 3))) static void
 report(const struct run *run, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)fputs(run->colours_out ? "\033[1mdev |\033[0m " : "dev | ", run->out);
+    (void)fputs(terminal_has_color(run->out) ? "\033[1mdev |\033[0m " : "dev | ",
+                run->out);
     (void)vfprintf(run->out, format, arguments);
     (void)fputc('\n', run->out);
     (void)fflush(run->out);
@@ -145,7 +138,7 @@ static void warn_of_proxy(void)
 static void print_ready(const struct dev *dev)
 {
     uint32_t count = dev_count_members(dev);
-    const struct dev_node *first = member_at(dev, 0);
+    const uint32_t port = member_at(dev, 0)->port;
     (void)printf("\n%u %s ready.\n\n", count, count == 1 ? "node is" : "nodes are");
     for (uint32_t i = 0; i < count; i++) {
         const struct dev_node *node = member_at(dev, i);
@@ -153,27 +146,20 @@ static void print_ready(const struct dev *dev)
                      node->name, node->port, node->client_port, (long)node->pid,
                      remark_on_port(node));
     }
-    (void)printf("\nIn a browser:\n\n  http://localhost:%u/-/ui/\n", first->port);
-    (void)printf("\nIn another terminal:\n\n"
+    (void)printf("\nOpen the web page:\n  http://localhost:%u/-/ui/\n"
+                 "Or write and read a key, in another terminal:\n"
                  "  curl -XPUT localhost:%u/mykey -d mydata\n"
                  "  curl -XGET localhost:%u/mykey\n"
                  "  curl -XGET localhost:%u/mykey\n",
-                 first->port, member_at(dev, 1)->port, member_at(dev, 2)->port);
-    if (first->etcd_port != 0) {
+                 port, port, member_at(dev, 1)->port, member_at(dev, 2)->port);
+    if (dev->given.has_etcd) {
         print_etcd(dev);
     }
-    (void)printf("\nTo change the members, type here: " COMMANDS ".\n");
-    (void)printf("Ctrl-C stops %s; the data is kept for the next start.\n\n",
+    (void)printf("\nTo change the members, type here: " COMMANDS ".\n"
+                 "Ctrl-C stops %s; the data is kept for the next start.\n",
                  count == 1 ? "it" : "all");
     (void)fflush(stdout);
     warn_of_proxy();
-}
-
-static void print_all(struct run *run)
-{
-    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
-        dev_node_print(&run->dev->nodes[i], run->colours_err);
-    }
 }
 
 /* ---- processes ---- */
@@ -216,6 +202,7 @@ static void start_node(struct run *run, struct dev_node *node)
         run->exit_code = CLI_OS_ERROR;
         stop(run);
     }
+    dev_write_pid(run->dev, node);
 }
 
 static void drop_node(struct run *run, struct dev_node *node)
@@ -272,16 +259,18 @@ static void handle_exit(struct run *run, const struct dev_node *node, int status
     }
 }
 
-static void reap_all(struct run *run)
+static void watch_nodes(struct run *run)
 {
     struct dev *dev = run->dev;
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
         struct dev_node *node = &dev->nodes[i];
         int status = 0;
-        if (!dev_node_reap(node, &status)) {
+        bool has_exited = dev_node_reap(node, &status);
+        dev_node_print(node); // afterwards, to get its last lines
+        if (!has_exited) {
             continue;
         }
-        dev_node_print(node, run->colours_err); // the remaining output
+        dev_write_pid(dev, node);
         bool is_injected = run->is_faulty && node == dev->victims[DEV_KILL];
         node->is_joining = false;
         if (WIFEXITED(status) && WEXITSTATUS(status) == DEV_EXIT_REMOVED) {
@@ -462,7 +451,10 @@ static bool begin(struct run *run)
     CHECK(pthread_sigmask(SIG_BLOCK, &mask, &run->old_mask) == 0);
     run->signals = signalfd(-1, &mask, SFD_NONBLOCK | SFD_CLOEXEC);
     bool is_ready = run->signals >= 0;
+    // No other thread exists. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    bool has_reader = terminal_is(stderr) || getenv("DEV_MAKE_COMMAND") != NULL;
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        dev->nodes[i].is_brief = has_reader && dev->given.log_level == NULL;
         is_ready = dev_node_init(&dev->nodes[i]) && is_ready;
     }
     if (!is_ready) {
@@ -475,8 +467,6 @@ static bool begin(struct run *run)
     }
     run->parent = getppid();
     run->out = dev->chooses_ports ? stderr : stdout;
-    run->colours_out = wants_colours(fileno(run->out));
-    run->colours_err = wants_colours(STDERR_FILENO);
     run->deadline_ms = clock_now_ms() + START_TIMEOUT_MS;
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX && run->state == STARTING; i++) {
         if (dev->nodes[i].origin != DEV_ABSENT) {
@@ -508,7 +498,7 @@ static void handle_signals(struct run *run)
     struct signalfd_siginfo info;
     while (read(run->signals, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGCHLD) {
-            continue; // reap_all() polls every child
+            continue; // watch_nodes() polls every child
         }
         if (run->state == STOPPING) {
             if (clock_now_ms() + STOP_TIMEOUT_MS >= run->deadline_ms + REPEAT_MS) {
@@ -517,7 +507,7 @@ static void handle_signals(struct run *run)
             continue;
         }
         (void)signal(SIGPIPE, SIG_IGN); // Ctrl-C has also ended the reader of a pipe
-        if (run->colours_out) {
+        if (terminal_is(run->out)) {
             (void)fputc('\n', run->out); // after the terminal's ^C
         }
         report(run, "stopping %s", plural_of(dev_count_members(run->dev), "node").text);
@@ -584,8 +574,7 @@ int dev_run(struct dev *dev)
     while (!has_ended(&run)) {
         wait_for_event(&run);
         handle_signals(&run);
-        print_all(&run);
-        reap_all(&run);
+        watch_nodes(&run);
         handle_timers(&run);
         probe_joining(&run);
         handle_input(&run);

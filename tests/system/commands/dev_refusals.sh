@@ -149,7 +149,7 @@ serves 'on a Windows drive, make run' "make run PORT=$base OPTIONS=1"
 until_true 10 grep -q 'on a 9P file system' "$err"
 is 'the node warns' 0 $?
 end
+begin "make run PORT=$base OPTIONS='--log-level info'"
 like 'and does without direct I/O' 'direct_io=0' "$(<"$err")"
-begin "make run PORT=$base"
 is 'the next start has the data' value "$(insist "$address/key")"
 end
