@@ -35,8 +35,9 @@ is 'only on loopback' 127.0.0.1 "$(inside 'ss -Hltn' | awk '{ print $4 }' | cut 
 is 'as its own user, in the sandbox' 'consens 0000000000000000 1 2' \
     "$(inside "stat -c %U /proc/$PID; grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/$PID/status" | cut -f 2 | xargs)"
 is 'only that user can read the data' 'consens 700' "$(inside "stat -c '%U %a' /var/lib/consens")"
-example=$(block README.md 'curl -XDELETE' | sed 's/:[45]000/:3000/; s/^curl/curl -s/')
-is "README's first example works" "$(grep -oP '# \K.*' <<<"$example" | tr -d '\n')" "$(inside "$example" | tr -d '\n')"
+example=$(block README.md 'curl -XPUT' | sed 's/:[45]000/:3000/; s/^curl/curl -sS/')
+is "README's first example works" $'created\nmydata' "$(inside "$example" 2>&1)"
+must 'its key is deleted' 'curl -fsS -XDELETE localhost:3000/mykey'
 is 'and so does the one in C' $'created: created\nmydata, revision 3' \
     "$(inside "$(grep -oP 'Compile with .\K[^\x60]+' include/consens/client.h) && ./a.out")"
 must 'the user can save a backup' \

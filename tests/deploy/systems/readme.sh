@@ -19,8 +19,9 @@ must 'a new system installs what make run needs' --new --online make deps
 must 'make run serves the first example' bash -c '
     make run >run.log 2>&1 &
     until curl -fs localhost:5000/-/ready; do kill -0 $! && sleep 1 || { cat run.log; exit 1; }; done
-    eval "$(grep -m 4 "^curl -X" README.md)" 2>/dev/null >answers
-    diff answers <(grep -m 4 "^curl -X" README.md | sed "s/.*# //") && ! grep "warning:" run.log'
+    . tests/system/lib_examples.sh
+    shown "$(tests/tools/block.sh README.md "curl -XPUT")" >answers
+    diff answers <(sed -n "/^...text$/,/^...$/p" README.md | sed "1d; /^...$/Q") && ! grep "warning:" run.log'
 must 'the system installs what make check needs' --online make deps-check
 
 # shellcheck disable=SC2016 # fields of dpkg
