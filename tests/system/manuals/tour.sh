@@ -3,7 +3,7 @@
 # SHOW=1 also prints each screen, to update the page.
 # needs: root
 [ -n "${IS_ISOLATED:-}" ] || IS_ISOLATED=1 exec unshare --net --uts bash "$0"
-ip link set lo up && hostname laptop
+ip link set lo up && hostname pc
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 page=$here/../../config/docs/tour.md
@@ -22,7 +22,7 @@ count=$(grep -c '^\$ ' "$page")
 screen() { sed -E 's/\x1b\[[0-9;]*m//g; s/\r$//; s/.*\r//; s/\x1b\[K//g' "$1"; }
 # steady FILE: the same without what differs from run to run, which can also widen a column.
 steady() {
-    screen "$1" | sed -E 's/[0-9]{4}-[0-9-]{5}[T ][0-9:]{8}Z?/TIME/g; s/id [0-9a-f]{16}/id ID/; s/(^ *|process )[0-9]+$/\1PID/' |
+    screen "$1" | sed -E 's/[0-9]{4}-[0-9-]{5}[T ][0-9:]{8}Z?/TIME/g; s/id [0-9a-f]{16}/id ID/; s/process [0-9]+/process PID/' |
         sed -E '/^app/! s/\b[0-9.]+ ?m?s\b/AGE/g; s/[0-9.]+ ([KMGT]i)?B\b/SIZE/g; s/ +/ /g'
 }
 shows() { [ "$(steady "$1.out")" = "$(steady "$1.expected")" ]; }
@@ -43,7 +43,7 @@ ctrl_c() {
 }
 settles() { run "$1"; shows "$1"; }
 
-bash -c "exec $(grep -oP 'consens dev 3[^\x60]+' "$page")" >dev.out 2>node-dev.log </dev/null &
+bash -c "exec $(grep -oP 'consens dev 3[^\x60]*' "$page")" >dev.out 2>node-dev.log </dev/null &
 dev=$!
 helpers+=("$dev")
 until_true 30 grep -qs 'nodes are ready' dev.out
@@ -66,10 +66,6 @@ for ((n = 1; n <= count; n++)); do
         ctrl_c "$holder"
         wait "${terminals[n]}"
         check "$holder"
-        ;;
-    'kill '*)
-        pid=$(sed -n 's/^ *n3 .* pid //p' dev.out)
-        is_own "$pid" && sed -i "s/[0-9]*\$/$pid/" $n.command && run $n
         ;;
     'consens status') until_true 20 settles $n ;; # the members' reports take a moment
     *) run $n ;;
