@@ -23,7 +23,7 @@ is 'each step has its output' '1.sh 1.text 2.sh 2.text 3.sh 3.text 4.sh 4.text' 
 is 'no step has a comment, which a prompt of zsh takes for arguments' '' "$(grep -h '#' [0-9].sh)"
 
 # What stays on the screen, without colors, erased lines, and the identity of a lock's holder.
-steady() { sed -E 's/\x1b\[[0-9;]*m//g; s/.*\x1b\[K//; s/id [0-9a-f]{16}, process [0-9]+/HOLDER/'; }
+steady() { sed -E 's/\x1b\[[0-9;]*m//g; s/.*\r//; s/id [0-9a-f]{16}, process [0-9]+/HOLDER/'; }
 on_terminal() { /usr/bin/python3 -u "$here/terminal.py" show "$@"; }
 follow_story() { # SED-SCRIPT for what may differ, SHELL...
     local step
