@@ -246,7 +246,8 @@ is "Prometheus finds three nodes that are ready" 3 $targets
 on_call() { on 2 "$1" 2>&1; } # COMMANDS
 like "on-call.md's status needs no option" '^health: ' "$(on_call 'consens status')"
 heads() { grep -m 1 ^CALLER | xargs; }
-is "top has the columns of the page" "$(block '\ACALLER' | heads)" "$(on_call "$(block '\Aconsens top\n')" | heads)"
+is "top has the columns of the page" "$(block '\ACALLER' | heads)" \
+    "$(on_call "script -qc 'stty cols 120; TERM=dumb timeout --foreground 3 $(block '\Aconsens top\n')' /dev/null" </dev/null | tr -d '\r' | heads)"
 on_call "$(block '\Aconsens brake')" >>node-2.log
 is "a caller is braked and released" 0 $?
 
