@@ -22,7 +22,8 @@ is 'each example has its check below' '1. 2. 3.sh 4.sh 5.python 6.js 7.python 8.
 is 'no example has another address' '' "$(grep -l example.org [0-9].*)"
 [ "$failed" = 0 ] || exit
 
-is 'the commands for tokens' "$(grep -hv '^\$ ' 1. 2.)" "$(sed -n 's/^\$ //p' 1. 2. | CONSENS_CONFIG=consens.cfg bash -e 2>&1)"
+is 'the commands for tokens' "$(grep -hv '^\$ ' 1. 2.)" \
+    "$(sed -n 's/^\$ //p' 1. 2. >typed && CONSENS_CONFIG=consens.cfg NO_COLOR=1 script -qec 'bash -e typed' /dev/null </dev/null | tr -d '\r')"
 # shellcheck source=/dev/null
 . ./3.sh >put.out 2>&1
 is 'the command line' created "$(cat put.out)"

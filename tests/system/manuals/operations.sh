@@ -36,6 +36,10 @@ excuse() { block "$1" >out; is "not run, as $2" '' "$(grep 'blocks match' out)";
 declare -a machines=()
 exported=$(block '\Aexport CONSENS_CONFIG\S+\n\z') # by step 1, in every shell
 on() { nsenter -t "${machines[$1]}" -m -n bash -ec "unset CURL_HOME; cd /root; $exported; $2"; } # MACHINE COMMANDS
+on_terminal() { # MACHINE COMMANDS: a wide one, without color
+    printf 'stty cols 200\n%s\n' "$2" >"$work/m$1/root/typed"
+    on "$1" "NO_COLOR=1 script -qec 'bash -e typed' /dev/null" </dev/null | tr -d '\r'
+}
 follow() {                                                           # MACHINE PATTERN [PAGE]
     local commands
     commands=$(block "${@:2}")
@@ -201,7 +205,7 @@ for i in 1 2 3; do
         "$(cat "m$i/run/unit/timer") $(revision_in "$(compgen -G "m$i/var/backups/consens/consens-*.snapshot" | head -n 1)")"
 done
 like "a terminal gets the manual's sentence" "$(grep -oP 'All 3 nodes[^\x60]+' "$docs/deploy.md" || echo missing)" \
-    "$(on 1 "script -qc 'consens status' /dev/null" </dev/null | tr -s '\r\n' ' ')"
+    "$(on_terminal 1 'consens status')"
 is "no node has warned of the single node's data" '' "$(grep -l founded_beside_data node-[123].log)"
 put_until 1 order paid >out
 serves "all nodes serve" paid
@@ -219,7 +223,7 @@ serves "and keeps its data" paid
 
 # ---- Tokens
 for pattern in 'token add app' 'token new'; do
-    is "tokens.md: $pattern" "$(block "$pattern" | grep -v '^\$ ')" "$(on 2 "cd /etc/consens; $(typed "$pattern")" 2>&1 | grep -v ^web)"
+    is "tokens.md: $pattern" "$(block "$pattern" | grep -v '^\$ ')" "$(on_terminal 2 "$(typed "$pattern")" | grep -v ^web)"
 done
 
 # ---- Restart and upgrade; Monitor
@@ -245,9 +249,8 @@ is "Prometheus finds three nodes that are ready" 3 $targets
 # ---- On call
 on_call() { on 2 "$1" 2>&1; } # COMMANDS
 like "on-call.md's status needs no option" '^health: ' "$(on_call 'consens status')"
-heads() { grep -m 1 ^CALLER | xargs; }
-is "top has the columns of the page" "$(block '\ACALLER' | heads)" \
-    "$(on_call "script -qc 'stty cols 120; TERM=dumb timeout --foreground 3 $(block '\Aconsens top\n')' /dev/null" </dev/null | tr -d '\r' | heads)"
+heads() { grep -om 1 'CALLER[A-Z/ ]*' | xargs; }
+is "top has the columns of the page" "$(block '\ACALLER' | heads)" "$(on_terminal 2 "timeout --foreground 5 $(block '\Aconsens top\n')" | heads)"
 on_call "$(block '\Aconsens brake')" >>node-2.log
 is "a caller is braked and released" 0 $?
 
