@@ -126,7 +126,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.member }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
-            warns of: {{ $labels.kind }}.
+            has a warning of the kind "{{ $labels.kind }}".
           description: >-
             Run "consens status --node {{ $labels.member }}". Each warning says what to do.
 

@@ -192,9 +192,9 @@ __attribute__((format(printf, 1, 2))) static void append(const char *format, ...
     va_end(arguments);
 }
 
-static bool has_term(size_t bytes, const char *term)
+bool log_has_term(const char *text, size_t bytes, const char *term)
 {
-    for (const char *at = strstr(line, term); at != NULL && at < line + bytes;
+    for (const char *at = strstr(text, term); at != NULL && at < text + bytes;
          at = strstr(at + 1, term)) {
         char next = at[strlen(term)];
         if (next != '-' && !isalnum((unsigned char)next)) {
@@ -208,7 +208,7 @@ static void append_glossary(const char *separator)
 {
     size_t bytes = line_bytes;
     for (const struct log_term *at = glossary; at != NULL && at->term != NULL; at++) {
-        if (!has_term(bytes, at->term)) {
+        if (!log_has_term(line, bytes, at->term)) {
             continue;
         }
         if (line_bytes == bytes) {

@@ -50,6 +50,8 @@ struct log_term {
 
 /* A warning, an error or a message that has such terms gets `key="for TERM, use MEANING"`. */
 void log_set_glossary(const char *key, const struct log_term *terms);
+/* True if the term begins within the first `bytes` of the string, and no longer word continues it. */
+bool log_has_term(const char *text, size_t bytes, const char *term);
 
 /* `rewrite` edits each plain message before masking, and returns its length. It must not log. */
 void log_set_rewriter(size_t (*rewrite)(char text[LOG_LINE_BYTES]));

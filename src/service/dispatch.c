@@ -5,6 +5,7 @@
 #include "service/pending/cluster.h"
 #include "service/reports/etcd_metrics.h"
 #include "service/reports/health.h"
+#include "service/reports/warning_kinds.h"
 #include "service/state.h"
 
 /*
@@ -22,6 +23,8 @@ static void describe(const struct service *service, struct security_stats *out)
                             &out->warnings[NODE_STATS_WARNING_HISTORY]);
     }
     out->usage = &service->responder.usage;
+    out->cut_peers = peer_reports_find_cut(
+        &service->peer_reports, replica_settings_of(service->replica)->core.seat);
 }
 
 /* Appends this node's own warnings, which the log and the peers both get. Returns their number. */
@@ -71,9 +74,9 @@ void service_blame(const struct service *service,
                    const char *warning,
                    struct cs_buffer *out)
 {
-    bool is_held = strcmp(warning, "memory") == 0 || strcmp(warning, "open_files") == 0;
+    bool is_held = warning_kinds_has("memory open_files ", view_of_text(warning));
     bool is_written =
-        strcmp(warning, "quota") == 0 || strcmp(warning, "idempotency") == 0;
+        warning_kinds_has("quota nospace idempotency ", view_of_text(warning));
     const struct usage_row *row = usage_find_most(
         &service->responder.usage, is_held ? usage_by_watches : usage_by_work);
     if ((is_held || is_written) && row->is_used) {

@@ -75,6 +75,7 @@ struct service_settings {
     uint32_t log_io;                 // enum service_log_io
     const char *disk_warning;        // files_warning(); NULL or "": none
     const char *port_warning;        // outgoing_warn(); NULL: none
+    const struct log_term *glossary; // for a node that starts as etcd; else NULL
     const struct traffic *traffic;   // NULL: not counted
     const struct progress *progress; // NULL: the size of the log is unknown
     uint32_t security;               // enum service_security

@@ -123,7 +123,7 @@ function totals(status) {
 function describeState({ report, role }) {
   if (!report) return ['Unknown', role === 'unheard' ? 'error' : 'warning'];
   if (!report.serves) return ['Cannot serve', 'error'];
-  return report.warnings.length > 0 ? [`Warns of: ${report.warnings.join(', ')}`, 'warning'] : ['Serves'];
+  return report.problems ? [`Has ${report.problems}`, 'warning'] : ['Serves'];
 }
 
 /** @param {Member} member */

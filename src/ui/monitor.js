@@ -32,7 +32,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {number | null} behind
  * @property {number | null} unheard_ms
  * @property {number | null} round_trip_ms
- * @property {{release: string, serves: boolean, warnings: string[]} | null} report
+ * @property {{release: string, serves: boolean, problems: string | null} | null} report
  * @property {string | null} url
  */
 

@@ -144,6 +144,14 @@ export class Cluster {
         return this;
     }
 
+    /** Ends all nodes, and deletes their data. */
+    async wipe() {
+        await Promise.all(this.nodes.map((node) => node.kill()));
+        for (const entry of fs.readdirSync(this.directory, { withFileTypes: true })) {
+            if (entry.isDirectory()) fs.rmSync(path.join(this.directory, entry.name), { recursive: true });
+        }
+    }
+
     /** Runs a client command of consens against this cluster, and returns its output. */
     async command(...words) {
         const { stdout } = await promisify(execFile)(program, [...words, '--config', 'consens.cfg'],

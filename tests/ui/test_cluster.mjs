@@ -64,8 +64,6 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     await page.getByRole('region', { name: 'Warnings' }).getByText('n2').first().waitFor();
     assert.equal(await tolerated(), '0');
     assert.equal(await card(page, n2).getByText('Unknown').count(), 2);
-    await card(page, n3).getByText(/^Warns of: unreachable/).waitFor();
-    await page.getByRole('region', { name: 'Warnings' }).getByText('n3 warns of: unreachable').waitFor();
     await screenshot(page, 'cluster-degraded');
 
     await n1.kill();

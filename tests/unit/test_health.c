@@ -145,7 +145,10 @@ static void a_follower_whose_disk_hangs_is_no_reserve(void **state)
     nodes_run(nodes, 3500);
     for (uint32_t seat = 0; seat < 3; seat++) {
         expect(nodes, seat, OP_STATUS, CS_OK,
-               "\"failures_tolerated\":0,\"warnings\":[\"the log of n");
+               "\"failures_tolerated\":0,\"warnings\":[\"n");
+        expect(
+            nodes, seat, OP_STATUS, CS_OK,
+            "cannot keep up with the committed writes. It has stopped storing writes. Check its disk");
         if (seat != (leader + 1) % 3) {
             EXPECT_SUMMARY(nodes, seat, "degraded",
                            "n%u has stopped storing writes" NO_RESERVE,
@@ -296,7 +299,7 @@ static void a_small_cluster_is_healthy_only_without_warnings(void **state)
     nodes_run(nodes, 500);
     EXPECT_SUMMARY(nodes, 0, "degraded",
                    "Both nodes are up, and the cluster cannot lose either; "
-                   "1 warning needs attention; n2 has a warning.\"");
+                   "1 warning needs attention.\"");
     nodes_free(&nodes);
 }
 

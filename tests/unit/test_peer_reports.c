@@ -1,5 +1,7 @@
 /* Any node tells the state of all (H5), and counts only the failures that it survives (H6). */
+#include "config/etcd/table.h"
 #include "paxos/member.h"
+#include "service/reports/warning_kinds.h"
 #include "service/state.h"
 #include "unit/support/nodes.h"
 
@@ -132,10 +134,11 @@ static void a_peers_warning_is_named_and_changes_no_health(void **state)
         "\"failures_tolerated\":1,\"warnings\":[],\"health\":\"ok\",\"summary\":\"All 3 "
         "nodes are up, and the cluster can lose 1; n2 has a "
         "warning.\",\"findings\":[\"n2 "
-        "warns of: durability.");
+        "has a log that is not synced on each write. For details, ");
     expect(0, OP_MEMBERS,
            "{\"release\":\"0.0-test\",\"serves\":true,\"warnings\":[\"durability\"],"
-           "\"hears\":[\"n1\",\"n3\"],\"clock_offset_ms\":0}");
+           "\"hears\":[\"n1\",\"n3\"],\"clock_offset_ms\":0,"
+           "\"problems\":\"a log that is not synced on each write\"}");
     expect(0, OP_METRICS, "consens_member_warning{member=\"n2\",kind=\"durability\"} 1");
     expect(0, OP_METRICS, "\nconsens_warnings 0");
     expect(0, OP_READY, "");
@@ -194,6 +197,9 @@ static void every_node_names_a_cut_link_to_the_leader(void **state)
     expect(0, OP_STATUS, HEALTHY);
 }
 
+#define CUT                                                                              \
+    "the link between n1 and n2 fails, although both run. Check the addresses, firewalls and MTU between their peer ports, in both directions"
+
 static void three_nodes_cannot_lose_the_one_between_two_followers(void **state)
 {
     (void)state;
@@ -204,7 +210,39 @@ static void three_nodes_cannot_lose_the_one_between_two_followers(void **state)
            "\"failures_tolerated\":0,\"warnings\":[],"
            "\"health\":\"degraded\",\"summary\":\"All "
            "3 nodes are up, but one failure could cause an outage; "
-           "the link between n1 and n2 fails;");
+           "the link between n1 and n2 fails.");
+    expect(2, OP_STATUS, "\"findings\":[\"" CUT "\"]");
+    expect(0, OP_STATUS, "\"warnings\":[\"" CUT "\"]");
+    expect(0, OP_STATUS, "\"findings\":[]");
+}
+
+static void nodes_with_the_same_problem_share_one_message(void **state)
+{
+    (void)state;
+    start(3);
+    service_of(1)->settings.log_io = service_of(2)->settings.log_io = SERVICE_IO_BUFFERED;
+    nodes_run(rig.nodes, 300);
+    expect(
+        0, OP_STATUS,
+        "\"findings\":[\"n2 and n3 have a file system without direct I/O. For details, "
+        "read the log of n2\"]");
+    expect(1, OP_STATUS, "unnoticed. n3 also has a file system without direct I/O\"]");
+    expect(1, OP_STATUS, "1 warning needs attention.\",\"findings\":[]");
+
+    service_of(0)->settings.durability = WAL_SYNC + 1;
+    service_of(2)->settings.port_warning = "text";
+    nodes_run(rig.nodes, 300);
+    expect(1, OP_STATUS, "[\"n1 has a log that is not synced on each write. For");
+    expect(1, OP_STATUS, "\"n3 has ports in the ephemeral range. For");
+    expect(0, OP_STATUS, "\"n3 has ports in the ephemeral range and a file system");
+}
+
+static void a_kind_of_a_newer_release_is_not_printed(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        warning_kinds_describe("quota snap secret ", "secrets ").text,
+        "a warning of a newer release and a problem with the secret file");
 }
 
 static void five_nodes_count_only_a_fully_linked_quorum(void **state)
@@ -225,9 +263,18 @@ static void a_stopped_node_is_unknown_and_blames_no_link(void **state)
     for (int i = 0; i < 100; i++) {
         nodes_run(rig.nodes, 50);
         assert_null(strstr(page(0, OP_STATUS), "the link"));
+        expect(0, OP_STATUS, "\"findings\":[]");
     }
-    expect(0, OP_STATUS, "member keep n1 n3");
+    expect(0, OP_STATUS, "check its log and the network\"]");
     expect(0, OP_MEMBERS, "\"report\":null");
+    expect(0, OP_METRICS, "consens_member_warning{member=\"n3\",kind=\"unreachable\"} 1");
+
+    nodes_run(rig.nodes, 30000);
+    expect(0, OP_STATUS, "on an empty directory with --join: it copies");
+    service_of(0)->settings.glossary = AS_ETCD_GLOSSARY;
+    expect(0, OP_STATUS, "with initial-cluster-state=existing: it copies");
+    service_of(0)->settings.port_warning = "run `consens member rm`";
+    expect(0, OP_STATUS, "`. For consens member rm, use etcdctl member remove\"");
 }
 
 static void a_release_without_reports_is_unknown_but_counts(void **state)
@@ -240,6 +287,7 @@ static void a_release_without_reports_is_unknown_but_counts(void **state)
            "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster "
            "can lose 1; n2 is in an "
            "unknown state.\"");
+    expect(0, OP_STATUS, "n2 is unknown: it has sent no report yet");
     expect(0, OP_MEMBERS, "\"version\":\"0.6.0\"");
     assert_null(strstr(page(0, OP_METRICS), "consens_member_serves{member=\"n2\"}"));
 }
@@ -369,6 +417,7 @@ static void a_stale_report_is_unknown_and_does_not_count(void **state)
     nodes_run(rig.nodes, PEER_REPORTS_STALE_MS + 2 * PEER_REPORTS_CUT_MS);
     expect(0, OP_STATUS,
            "but one failure could cause an outage; n2 is in an unknown state.");
+    expect(0, OP_STATUS, "n2 is unknown: its reports are late");
     expect(0, OP_MEMBERS, "\"report\":null");
 }
 
@@ -380,6 +429,8 @@ static void a_secure_peer_shows_nothing_to_a_caller_without_a_credential(void **
     service_of(1)->settings.durability = WAL_SYNC + 1;
     service_of(1)->settings.version = "9.1.0";
     rig.clock_ms[1] = HOUR_MS;
+    nodes_run(rig.nodes, 300);
+    expect(0, OP_STATUS, "n2 is unknown: it shows its state only to callers with a");
     rig.cut = 6;
     nodes_run(rig.nodes, 5000);
     expect(0, OP_STATUS, "\"summary\":\"n2 cannot serve: the cluster works");
@@ -494,6 +545,8 @@ int main(void)
         cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),
         cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,
                                   end),
+        cmocka_unit_test_teardown(nodes_with_the_same_problem_share_one_message, end),
+        cmocka_unit_test(a_kind_of_a_newer_release_is_not_printed),
         cmocka_unit_test_teardown(five_nodes_count_only_a_fully_linked_quorum, end),
         cmocka_unit_test_teardown(a_stopped_node_is_unknown_and_blames_no_link, end),
         cmocka_unit_test_teardown(a_release_without_reports_is_unknown_but_counts, end),

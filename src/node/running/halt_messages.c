@@ -146,7 +146,7 @@ void halt_message_stale_start(const struct engine *engine)
 // The peer has proved that this directory is stale (M1).
 #define STALE(why)                                                                       \
     "{peer} has seen a later state of {node} than the one in its data directory "        \
-    "({directory}): " why ". {node} restarts as a learner (role guest) and votes "       \
+    "({directory}): " why ". {node} restarts as a learner and votes "                    \
     "again once the other nodes have brought it up to date"
 #define WAY_BACK                                                                         \
     "If etcdctl member list on the other members shows it, start it on an empty "        \

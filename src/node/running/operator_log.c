@@ -44,11 +44,8 @@ log_survivor(struct operator_log *logged, const struct replica *replica, uint64_
     }
     logged->survivor_since_ms = since_ms;
     struct error value = {0};
-    advice_add_recover_value(replica, &value);
-    if (value.text[0] != '\0') {
-        log_line(LOG_LEVEL_WARN,
-                 "event=survivor meaning=\"a recovery is needed only if most voters have "
-                 "lost their data for good%s\"",
+    if (advice_add_recover_value(replica, &value)) {
+        log_line(LOG_LEVEL_INFO, "event=survivor meaning=\"a recovery is %s\"",
                  value.text);
     }
 }

@@ -5,22 +5,26 @@
 #include "node/running/warning_log.h"
 
 #include "base/check.h"
+#include "service/reports/warning_kinds.h"
 
 #include <stdio.h>
 
 enum { EVERY_MS = 1000, GONE_MS = 5000 };
 
 /* Also names the caller that likely causes it. A double quote would end the field `text`. */
-static void log_beginning(const struct service *service, const char *name, char *text)
+static void
+log_beginning(const struct service *service, const char *name, const char *text)
 {
+    struct error quoted;
+    (void)error_set(&quoted, "%s", text);
     struct cs_buffer caller = {0};
     service_blame(service, name, &caller);
     buffer_append(&caller, "", 1);
-    for (char *quote = text; (quote = strchr(quote, '"')) != NULL;) {
+    for (char *quote = quoted.text; (quote = strchr(quote, '"')) != NULL;) {
         *quote = '\'';
     }
     log_line(LOG_LEVEL_WARN, "event=warning_begins name=%s%s text=\"%s\"", name,
-             (const char *)caller.data, text);
+             (const char *)caller.data, quoted.text);
     buffer_fini(&caller);
 }
 
@@ -51,15 +55,14 @@ void warning_log_update(struct warning_log *logged,
     }
     logged->next_ms = now_ms + EVERY_MS;
     struct cs_buffer list = {0};
-    uint32_t count = service_collect_warnings(service, &list);
-    for (char *name = (char *)list.data; count > 0; count--) {
-        char *text = name + strlen(name) + 1;
+    (void)service_collect_warnings(service, &list);
+    struct cs_view rest = view_of_buffer(&list);
+    for (const char *name, *text; warning_kinds_next(&rest, &name, &text);) {
         struct seen_warning *seen = note(logged, name, now_ms);
-        if (!seen->is_logged && now_ms > seen->first_ms) {
+        if (!seen->is_logged && now_ms > seen->first_ms && text[0] != '\0') {
             seen->is_logged = true;
             log_beginning(service, name, text);
         }
-        name = text + strlen(text) + 1;
     }
     buffer_fini(&list);
     for (uint32_t i = logged->count; i-- > 0;) {

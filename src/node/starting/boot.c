@@ -5,6 +5,7 @@
 #include "base/entropy.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "config/etcd/table.h"
 #include "config/outgoing.h"
 #include "kv/records/record.h"
 #include "node/running/halt_messages.h"
@@ -431,6 +432,7 @@ static void create_service(struct engine *engine, const char *version)
         .durability = engine->settings->log_durability,
         .log_io = is_direct ? SERVICE_IO_DIRECT : SERVICE_IO_BUFFERED,
         .disk_warning = files_warning(&engine->files),
+        .glossary = engine->settings->as_etcd.is_on ? AS_ETCD_GLOSSARY : NULL,
         .port_warning = has_port_warning ? engine->port_warning.text : NULL,
         .traffic = &engine->traffic,
         .progress = engine->progress,

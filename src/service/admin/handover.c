@@ -73,9 +73,10 @@ maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
     } else if (was_asked &&
                (silence_ms > 0 || replica_lacks_quorum(handovers->replica))) {
         error_add(&message,
-                  "%s has not taken over, as %s no longer reaches it or a quorum. It may "
+                  "%s has not taken over, as %s no longer reaches %s. It may "
                   "still do so: check who leads",
-                  target, replica_own_name(handovers->replica));
+                  target, replica_own_name(handovers->replica),
+                  replica_lacks_quorum(handovers->replica) ? "a quorum" : "it");
         responder_finish_text(handovers->responder, waiter, CS_UNKNOWN, message.text);
     } else if (replica_lacks_quorum(handovers->replica)) {
         responder_finish_error(handovers->responder, waiter, CS_NO_QUORUM);

@@ -185,6 +185,16 @@ static uint32_t find_foreign(const struct survey *survey)
            seats[OTHER_CLUSTER] | seats[AWAITING];
 }
 
+void advice_add_list(const struct replica *replica, uint32_t seats, struct error *out)
+{
+    const char *separator = "";
+    for (uint32_t left = seats; left != 0; left &= left - 1) {
+        error_add(out, "%s%s", separator,
+                  replica_name(replica, (uint32_t)__builtin_ctz(left)));
+        separator = mask_count(left) == 2 ? " and " : ", ";
+    }
+}
+
 /* ---- a cluster that has not formed ---- */
 
 void advice_add_forming(const struct replica *replica, struct error *out)
@@ -271,13 +281,13 @@ add_forming(const struct replica *replica, const struct survey *survey, struct e
 
 /* ---- a cluster that exists ---- */
 
-void advice_add_recover_value(const struct replica *replica, struct error *out)
+bool advice_add_recover_value(const struct replica *replica, struct error *out)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     const struct paxos_view *view = replica_view(replica);
     if (config->member_count == 0 || view->length == 0 ||
         replica_rejoin(replica)->is_replaced) {
-        return;
+        return false;
     }
     // Beside a successor, that value would make this node join it instead (Z13).
     const struct paxos_core *core = replica_core(replica);
@@ -285,18 +295,20 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     {
         if (origin_is_successor(paxos_sight_of(core, seat).cluster_id,
                                 config->cluster_id)) {
-            return;
+            return false;
         }
     }
     if (origin_is_successor(paxos_news_of(core).foreign_id, config->cluster_id)) {
-        return;
+        return false;
     }
-    error_add(out,
-              ". To recover from this node without a shell, restart all nodes with "
-              "CONSENS_RECOVER=%s:%s: (server/recover). It waits for every other "
-              "voter, and names any that has newer data. Writes that only lost disks "
-              "or stopped replicas have are lost",
-              replica_own_name(replica), field_format_id(config->cluster_id).text);
+    error_add(
+        out,
+        "needed only if most voters have lost their data for good. Writes that only "
+        "lost disks or stopped replicas have are lost. To recover from this node "
+        "without a shell, restart all nodes with CONSENS_RECOVER=%s:%s: "
+        "(server/recover); see recovery.md",
+        replica_own_name(replica), field_format_id(config->cluster_id).text);
+    return true;
 }
 
 /* If some voters were restored from a backup, offers to finish that restore as a way out. */

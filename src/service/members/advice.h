@@ -15,6 +15,9 @@
 uint32_t
 advice_add_names(const struct replica *replica, uint32_t seats, struct error *out);
 
+/* The same for a sentence: "n2", or "n2, n3 and n4". */
+void advice_add_list(const struct replica *replica, uint32_t seats, struct error *out);
+
 /* Appends `before`, the names and `after`, unless `seats` is empty. */
 void advice_add_seats(const struct replica *replica,
                       const char *before,
@@ -32,7 +35,7 @@ bool advice_add(const struct replica *replica, struct error *out);
 /* Appends "n1 is waiting for the cluster to form: all 3 nodes must be running". */
 void advice_add_forming(const struct replica *replica, struct error *out);
 
-/* Appends a sentence with this node's value for server/recover (Z13), if it has data. */
-void advice_add_recover_value(const struct replica *replica, struct error *out);
+/* Appends a text with this node's value for server/recover (Z13). False: it has none. */
+bool advice_add_recover_value(const struct replica *replica, struct error *out);
 
 #endif

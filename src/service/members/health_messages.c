@@ -4,8 +4,7 @@
 #include "paxos/member_health.h"
 
 static const struct health_message WORDS[] = {
-    [PAXOS_TROUBLE_NONE] = {"is down or has not caught up",
-                            "Check `consens member ls` and its status"},
+    [PAXOS_TROUBLE_NONE] = {"is down or has not caught up", "Check its status"},
     [PAXOS_TROUBLE_SMALL] = {"holds more data than its memory or disk limit allows",
                              "Raise its server/limits/memory or enlarge its volume"},
     [PAXOS_TROUBLE_FULL] = {"has a full disk", "Free space on its volume"},

@@ -7,6 +7,7 @@
 #include "service/members/member_set.h"
 
 static const char NO_QUORUM[] = "has no quorum and cannot serve";
+static const char STUCK_DISK[] = "has a stuck disk and cannot serve";
 static const char NO_LEADER[] = "has no leader and cannot serve until one is elected";
 
 static const struct row {
@@ -15,7 +16,7 @@ static const struct row {
     const char *text;
 } ROWS[] = {
     {OBSTACLE_STOPPING, CS_STOPPING, "is shutting down"},
-    {OBSTACLE_DISK, CS_NO_LEADER, "has a full or stuck disk and cannot serve"},
+    {OBSTACLE_DISK, CS_NO_LEADER, STUCK_DISK},
     {OBSTACLE_CUT_OFF, CS_NO_LEADER, "is cut off from the leader and cannot serve"},
     {OBSTACLE_NO_QUORUM, CS_NO_QUORUM, NO_QUORUM},
     {OBSTACLE_LEARNER, CS_STARTING,
@@ -49,9 +50,12 @@ enum cs_status unavailability_status(uint32_t obstacles)
 }
 
 /* The text for operators, which follows the node's name. There must be an obstacle. */
-static const char *operator_text(uint32_t obstacles)
+static const char *operator_text(const struct replica *replica, uint32_t obstacles)
 {
-    return find_row(obstacles)->text;
+    const char *text = find_row(obstacles)->text;
+    return text == STUCK_DISK && replica_storage_of(replica).space_error != NULL
+               ? "has a full disk and cannot serve"
+               : text;
 }
 
 /* True if slots that the leader reported as decided are still unapplied after the stall time. */
@@ -132,7 +136,7 @@ const char *unavailability_describe(const struct replica *replica)
     uint32_t among =
         (UNAVAILABILITY_UNREADY & ~OBSTACLE_NO_QUORUM) | OBSTACLE_QUORUM_SILENT;
     return unavailability_find(replica, UNAVAILABILITY_UNREADY) != 0
-               ? operator_text(unavailability_find(replica, among))
+               ? operator_text(replica, unavailability_find(replica, among))
                : "";
 }
 

@@ -23,8 +23,7 @@ bool errors_add_learners(const struct replica *replica, struct error *out)
     uint32_t learners = view->voters & view->heard_mask & ~view->voter_mask;
     uint32_t count = advice_add_names(replica, learners, out);
     if (count > 0) {
-        error_add(out, " %s not vote at present: see /-/status there for the reason",
-                  count == 1 ? "does" : "do");
+        error_add(out, " %s not vote at present", count == 1 ? "does" : "do");
     }
     return count > 0;
 }
@@ -87,10 +86,14 @@ static void add_learner(const struct replica *replica, struct error *out)
         return;
     }
     error_add(out,
-              "%s does not vote: its data directory is empty, a copy, or outdated. It "
+              "%s does not vote: its data directory %s. It "
               "will catch up once a majority of the other nodes is reachable and has "
               "seen no other process named %s for 3 s",
-              own, own);
+              own,
+              paxos_config_of(replica_core(replica))->member_count == 0
+                  ? "is empty"
+                  : "is a copy, or outdated",
+              own);
 }
 
 static void add_receiving(const struct replica *replica, struct error *out)
@@ -362,10 +365,11 @@ static void add_no_leader(const struct replica *replica, struct error *out)
                (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX)) {
         error_add(
             out,
-            "the link between %s and the leader %s is down, too slow, or loses large "
-            "packets. Nothing was applied; use another node, and check that link. "
+            "the link between %s and the leader %s %s. Nothing was applied; use another node, and check that link. "
             "Local reads (consistency=local) still work",
-            own, replica_name(replica, leader));
+            own, replica_name(replica, leader),
+            mask_has(view->heard_mask, leader) ? "is too slow, or loses large packets"
+                                               : "is down");
     } else {
         error_add(out,
                   "%s has no leader: an election is in progress. Nothing was applied; "

@@ -21,7 +21,10 @@ bool health_add_delay(const struct replica *replica, struct error *out);
 
 /* ---- warnings.c ---- */
 
-/* Appends the name and the text of each warning, both with a NUL. Returns their number. */
+/*
+ * Appends the kind and the text of each warning, both with a NUL. A text is empty if another one
+ * covers its cause. Returns the number of texts that are not.
+ */
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
                           const struct security_stats *stats,
@@ -33,6 +36,9 @@ uint32_t warnings_collect(const struct replica *replica,
     "write all keys. Set cluster/secret and restart it. To run without a secret and "    \
     "without this warning, remove all tokens first"
 bool warnings_add_volume(const struct replica *replica, struct error *out); // false: none
+/* %s, %s: the names of its ends. */
+#define WARNING_LINK                                                                     \
+    "the link between %s and %s fails, although both run. Check the addresses, firewalls and MTU between their peer ports, in both directions"
 /* %s: the reason. */
 #define WARNING_OTHER_RELEASE                                                            \
     "messages from another node are rejected: %s. Run the same release on all nodes"

@@ -42,6 +42,7 @@ struct security_stats { // all 0 before the node fills it in
     uint64_t peer_dropped_frames[PAXOS_MEMBERS_MAX];
     struct error warnings[NODE_STATS_WARNINGS]; // "": none
     const struct caller_usage *usage;           // the service adds this
+    uint32_t cut_peers;                         // and this: peer_reports_find_cut()
 };
 
 /* `security` is an enum service_security. */

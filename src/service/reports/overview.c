@@ -78,14 +78,8 @@ static void find_lasting_cuts(const struct peer_reports *reports,
     const struct link_map map = peer_reports_map_links(reports, hidden);
     out->links_known = map.known;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        MEMBER_SET_FOREACH(other, map.cuts[seat])
-        {
-            uint64_t since_ms = reports->cut_ms[seat][other];
-            if (other > seat && since_ms != 0 &&
-                replica_now_ms(reports->replica) >= since_ms + PEER_REPORTS_CUT_MS) {
-                out->cuts[seat] |= 1u << other;
-            }
-        }
+        out->cuts[seat] = map.cuts[seat] & peer_reports_find_cut(reports, seat) &
+                          UINT32_MAX << (seat + 1);
     }
 }
 
@@ -144,6 +138,8 @@ void overview_take(const struct peer_reports *reports,
         out->out_of_sync = 0;
     }
     out->unknown = heard & ~out->known;
+    out->hidden = out->unknown & current;
+    out->late = out->unknown & peer_reports_find_reported(reports, UINT64_MAX);
     // It may be the backup of a peer that hides its state from this caller.
     out->knows_backup = reports->backup_id != 0 && (current & out->unknown) == 0;
     out->backup_age_ms = out->reports[own].backup_age_ms;

@@ -17,6 +17,8 @@ struct overview { // the masks and arrays go by seat, and include this node
     const struct replica *replica;
     uint32_t known;   // the members whose report the caller sees
     uint32_t unknown; // the other members that are heard
+    uint32_t hidden;  // those of them whose report needs a credential
+    uint32_t late;    // those whose running process has reported before
     uint32_t unready; // these cannot serve; as in /-/ready, every caller may know that
     uint32_t warning;
     uint32_t links_known; // a link is unknown unless one of its ends is among these
@@ -42,10 +44,20 @@ const char *overview_obstacle(const struct overview *overview, uint32_t seat);
 uint64_t
 overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other);
 
+/* ---- findings.c ---- */
+
+/* The field `warnings`. `glossary` translates the terms that this node lacks; it may be NULL. */
+void findings_write_warnings(const struct overview *overview,
+                             struct cs_view warnings,
+                             const struct log_term *glossary,
+                             struct json *json);
+void findings_write(const struct overview *overview, struct json *json);
+/* The problems of a member that this node's own warnings do not name (warning_kinds.h). */
+struct error findings_describe_problems(const struct overview *overview, uint32_t seat);
+
 /* ---- overview_output.c ---- */
 
-/* The fields of /-/status, and those of one member in /-/members. */
-void overview_write_status(const struct overview *overview, struct json *json);
+/* The fields of one member in /-/members. */
 void overview_write_member(const struct overview *overview,
                            uint32_t seat,
                            struct json *json);

@@ -1,17 +1,10 @@
-/* overview_output.c - the overview in /-/status, /-/members and /-/metrics. */
-#include "base/text.h"
-#include "paxos/member.h"
+/* overview_output.c - the clocks of the overview, and its parts of /-/members and /-/metrics. */
 #include "service/members/member_set.h"
 #include "service/reports/overview.h"
+#include "service/reports/warning_kinds.h"
 #include "wire/exposition.h"
 
 #include <stdio.h>
-
-/* Takes the next kind from the warnings of a report. False: there is none. */
-static bool take_kind(struct cs_view *rest, struct cs_view *out_kind)
-{
-    return text_take_part(rest, ' ', out_kind) && out_kind->bytes > 0;
-}
 
 /*
  * The member to compare a clock with: the most distant one among those that are in sync, if any.
@@ -30,8 +23,6 @@ static uint32_t find_reference(const struct overview *overview, uint32_t seat)
     }
     return farthest;
 }
-
-/* ---- /-/status ---- */
 
 /* Words one warning about all clocks that are out of sync. False: there are none; ignore `out`. */
 bool overview_explain_clocks(const struct overview *overview, struct error *out)
@@ -54,94 +45,6 @@ bool overview_explain_clocks(const struct overview *overview, struct error *out)
     return overview->out_of_sync != 0;
 }
 
-/*
- * Describes a peer that cannot serve or has warnings. Its report has only the kinds of the
- * warnings, so the text sends the operator to that node for the details.
- */
-static void
-explain_trouble(const struct overview *overview, uint32_t seat, struct error *out)
-{
-    const char *name = replica_name(overview->replica, seat);
-    const char *separator = " warns of: ";
-    (void)error_set(out, "%s", name);
-    if (mask_has(overview->unready, seat)) {
-        error_add(out, " %s", overview_obstacle(overview, seat));
-        separator = ". It warns of: ";
-    }
-    struct cs_view rest = view_of_text(overview->reports[seat].warnings);
-    for (struct cs_view kind; take_kind(&rest, &kind); separator = ", ") {
-        error_add(out, "%s%.*s", separator, (int)kind.bytes, (const char *)kind.data);
-    }
-    error_add(out, ". Read its log");
-    if (replica_card(overview->replica, seat)->client[0] != '\0') {
-        error_add(out, ", or run `consens status --node %s`", name);
-    }
-}
-
-/* Only members exchange reports. The warnings explain a node that has not joined or founded yet. */
-static bool should_have_reported(const struct replica *replica, uint32_t seat)
-{
-    const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    return config->started != 0 && config->is_guest == 0 &&
-           !paxos_member_of(replica_core(replica), seat).is_guest;
-}
-
-/* Adds the findings about one peer: its faults or its unknown state, and a differing release. */
-static void write_peer(const struct overview *overview, uint32_t seat, struct json *json)
-{
-    const struct replica *replica = overview->replica;
-    const char *release = overview->reports[seat].release;
-    const char *own = overview->reports[replica_settings_of(replica)->core.seat].release;
-    struct error text = {0};
-    if (mask_has(overview->unready | overview->warning, seat)) {
-        explain_trouble(overview, seat, &text);
-        json_put_text(json, NULL, text.text);
-    } else if (mask_has(overview->unknown, seat) && should_have_reported(replica, seat)) {
-        (void)error_set(
-            &text,
-            "the state of %s is unknown: its release is older than 0.8.0, its "
-            "reports are late, or it shows them only with a credential",
-            replica_name(replica, seat));
-        json_put_text(json, NULL, text.text);
-    }
-    if (mask_has(overview->known, seat) && strcmp(release, own) != 0) {
-        (void)error_set(&text, "%s runs release %s, and %s runs %s",
-                        replica_name(replica, seat), release, replica_own_name(replica),
-                        own);
-        json_put_text(json, NULL, text.text);
-    }
-}
-
-void overview_write_status(const struct overview *overview, struct json *json)
-{
-    const struct replica *replica = overview->replica;
-    uint32_t members = member_set_of_members(replica);
-    struct error text;
-    json_open_array(json, "findings");
-    MEMBER_SET_FOREACH(seat, members)
-    {
-        MEMBER_SET_FOREACH(other, overview->cuts[seat])
-        {
-            (void)error_set(&text,
-                            "the link between %s and %s fails, although both run. Check "
-                            "the addresses, firewalls and MTU between their peer ports, "
-                            "in both directions",
-                            replica_name(replica, seat), replica_name(replica, other));
-            json_put_text(json, NULL, text.text);
-        }
-    }
-    if (overview_explain_clocks(overview, &text)) {
-        json_put_text(json, NULL, text.text);
-    }
-    MEMBER_SET_FOREACH(seat, members & replica_view(replica)->peers)
-    {
-        write_peer(overview, seat, json);
-    }
-    json_close_array(json);
-    json_put_u64_or_null(json, "backup_age_ms", overview->knows_backup,
-                         overview->backup_age_ms);
-}
-
 /* ---- /-/members ---- */
 
 void overview_write_member(const struct overview *overview,
@@ -158,7 +61,7 @@ void overview_write_member(const struct overview *overview,
     json_put_bool(json, "serves", !mask_has(overview->unready, seat));
     json_open_array(json, "warnings");
     struct cs_view rest = view_of_text(report->warnings);
-    for (struct cs_view kind; take_kind(&rest, &kind);) {
+    for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
         json_put_string(json, NULL, kind);
     }
     json_close_array(json);
@@ -169,6 +72,8 @@ void overview_write_member(const struct overview *overview,
     }
     json_close_array(json);
     json_put_i64(json, "clock_offset_ms", overview->clock_offset_ms[seat]);
+    const struct error problems = warning_kinds_describe(report->warnings, "");
+    json_put_text(json, "problems", problems.text[0] != '\0' ? problems.text : NULL);
     json_close_object(json);
 }
 
@@ -186,7 +91,7 @@ static void write_warning_metric(const struct overview *overview, struct cs_buff
             {"kind", text},
             {0}};
         struct cs_view rest = view_of_text(overview->reports[seat].warnings);
-        for (struct cs_view kind; take_kind(&rest, &kind);) {
+        for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
             (void)snprintf(text, sizeof text, "%.*s", (int)kind.bytes,
                            (const char *)kind.data);
             metric_add(&metric, labels, 1);

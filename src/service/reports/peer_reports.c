@@ -12,6 +12,7 @@
 #include "replica/mtu_probe.h"
 #include "service/members/member_set.h"
 #include "service/members/unavailability.h"
+#include "service/reports/warning_kinds.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,8 +109,7 @@ void peer_reports_receive(struct peer_reports *reports, const struct peer_note *
     };
 }
 
-/* The responding peers whose present process has reported within `age_ms`. */
-static uint32_t find_reported(const struct peer_reports *reports, uint64_t age_ms)
+uint32_t peer_reports_find_reported(const struct peer_reports *reports, uint64_t age_ms)
 {
     const struct replica *replica = reports->replica;
     uint32_t mask = 0;
@@ -129,7 +129,7 @@ static uint32_t find_reported(const struct peer_reports *reports, uint64_t age_m
 /* The cluster's overview uses only these peers' reports, so that it shows no outdated health. */
 uint32_t peer_reports_find_current(const struct peer_reports *reports)
 {
-    return find_reported(reports, PEER_REPORTS_STALE_MS);
+    return peer_reports_find_reported(reports, PEER_REPORTS_STALE_MS);
 }
 
 /* ---- links ---- */
@@ -142,7 +142,7 @@ uint32_t peer_reports_find_current(const struct peer_reports *reports)
 static uint32_t find_links(const struct peer_reports *reports)
 {
     uint32_t current = peer_reports_find_current(reports);
-    uint32_t expected = find_reported(reports, UINT64_MAX);
+    uint32_t expected = peer_reports_find_reported(reports, UINT64_MAX);
     MEMBER_SET_FOREACH(seat, current)
     {
         expected |= reports->kept[seat].report.reporters;
@@ -215,6 +215,18 @@ static void time_cuts(struct peer_reports *reports)
     }
 }
 
+uint32_t peer_reports_find_cut(const struct peer_reports *reports, uint32_t seat)
+{
+    uint32_t mask = 0;
+    for (uint32_t other = 0; other < PAXOS_MEMBERS_MAX; other++) {
+        uint64_t since_ms = reports->cut_ms[seat][other];
+        mask |= (uint32_t)(since_ms != 0 && replica_now_ms(reports->replica) >=
+                                                since_ms + PEER_REPORTS_CUT_MS)
+                << other;
+    }
+    return mask;
+}
+
 /* ---- this node's report ---- */
 
 /*
@@ -224,13 +236,11 @@ static void time_cuts(struct peer_reports *reports)
 static void list_kinds(struct cs_view warnings, struct node_report *out)
 {
     size_t used = 0;
-    for (size_t at = 0; at < warnings.bytes;) {
-        const char *kind = (const char *)warnings.data + at;
+    for (const char *kind, *text; warning_kinds_next(&warnings, &kind, &text);) {
         size_t bytes = strlen(kind) + 1;
         if (used + bytes < sizeof out->warnings) {
             used += (size_t)snprintf(out->warnings + used, bytes + 1, "%s ", kind);
         }
-        at += bytes + strlen(kind + bytes) + 1;
     }
 }
 

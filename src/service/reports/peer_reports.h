@@ -55,6 +55,8 @@ void peer_reports_note_backup(struct peer_reports *reports);
 /* This node's present state, without its clock. */
 struct node_report peer_reports_describe(const struct peer_reports *reports,
                                          struct cs_view warnings);
+/* The mask of the responding peers whose present process has reported within `age_ms`. */
+uint32_t peer_reports_find_reported(const struct peer_reports *reports, uint64_t age_ms);
 /* The mask of the peers whose kept report is recent, and from the process that is heard now. */
 uint32_t peer_reports_find_current(const struct peer_reports *reports);
 
@@ -67,5 +69,7 @@ struct link_map {     // masks of seats
 /* It leaves out what the peers in `hidden` have said. */
 struct link_map peer_reports_map_links(const struct peer_reports *reports,
                                        uint32_t hidden);
+/* The mask of the running members to which that member's link has failed for some seconds. */
+uint32_t peer_reports_find_cut(const struct peer_reports *reports, uint32_t seat);
 
 #endif

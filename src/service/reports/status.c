@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "paxos/member.h"
 #include "replica/peer_addresses.h"
+#include "service/members/advice.h"
 #include "service/members/levels.h"
 #include "service/members/member_set.h"
 #include "service/reports/endpoints.h"
@@ -163,19 +164,22 @@ static void write_members(const struct overview *overview, struct json *json)
     json_put_u64(json, "failures_tolerated", overview->tolerated);
 }
 
-static void write_warnings(const struct status_facts *facts, struct json *json)
+static void write_assessment(const struct status_facts *facts, struct json *json)
 {
-    uint32_t count = facts->warning_count;
-    const char *text = (const char *)facts->warnings.data;
-    json_open_array(json, "warnings");
-    for (uint32_t i = 0; i < count; i++, text += strlen(text) + 1) {
-        text += strlen(text) + 1; // its name
-        json_put_text(json, NULL, text);
-    }
-    json_close_array(json);
+    const struct overview *overview = facts->overview;
     struct error summary = {0};
-    json_put_text(json, "health", summary_write(facts->overview, count, &summary));
+    struct error recovery = {0};
+    findings_write_warnings(overview, facts->warnings, facts->settings->glossary, json);
+    json_put_text(json, "health",
+                  summary_write(overview, facts->warning_count, &summary));
     json_put_text(json, "summary", summary.text);
+    findings_write(overview, json);
+    json_put_u64_or_null(json, "backup_age_ms", overview->knows_backup,
+                         overview->backup_age_ms);
+    if (replica_lacks_quorum(facts->replica) &&
+        advice_add_recover_value(facts->replica, &recovery)) {
+        json_put_text(json, "recovery", recovery.text);
+    }
 }
 
 static enum cs_status respond_status(const struct status_facts *facts,
@@ -191,8 +195,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
     history_misses_write_status(facts->misses, facts->replica, &json);
     memory_report_write_status(&json);
     write_members(facts->overview, &json);
-    write_warnings(facts, &json);
-    overview_write_status(facts->overview, &json);
+    write_assessment(facts, &json);
     json_close_object(&json);
     return CS_OK;
 }

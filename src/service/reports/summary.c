@@ -1,21 +1,11 @@
 /* summary.c - the state of the cluster in one word and one sentence, as this node sees it. */
 #include "paxos/member.h"
 #include "paxos/member_health.h"
+#include "service/members/advice.h"
 #include "service/members/health_messages.h"
 #include "service/members/member_set.h"
 #include "service/pending/cluster.h"
 #include "service/reports/overview.h"
-
-/* Appends "n2" or "n2, n3 and n4". */
-static void add_names(const struct replica *replica, uint32_t seats, struct error *out)
-{
-    const char *separator = "";
-    for (uint32_t left = seats; left != 0; left &= left - 1) {
-        error_add(out, "%s%s", separator,
-                  replica_name(replica, (uint32_t)__builtin_ctz(left)));
-        separator = mask_count(left) == 2 ? " and " : ", ";
-    }
-}
 
 /* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
 static void add_clause(const struct replica *replica,
@@ -26,7 +16,7 @@ static void add_clause(const struct replica *replica,
 {
     if (seats != 0) {
         error_add(out, "%s", out->text[0] != '\0' ? ", and " : "");
-        add_names(replica, seats, out);
+        advice_add_list(replica, seats, out);
         error_add(out, " %s", mask_count(seats) == 1 ? of_one : of_several);
     }
 }
@@ -40,6 +30,11 @@ static struct error list_faults(const struct overview *overview)
     uint32_t all = member_set_of_members(replica);
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
     uint32_t heard = all & (view->heard_mask | own);
+    MEMBER_SET_FOREACH(seat, heard & view->voter_mask) // heartbeats notice a stop first
+    {
+        heard &=
+            ~((uint32_t)(paxos_trouble_of(core, seat) == PAXOS_TROUBLE_DOWN) << seat);
+    }
     // A node that does not vote may not learn whether the others do.
     uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
     struct error faults = {0};
@@ -53,7 +48,7 @@ static struct error list_faults(const struct overview *overview)
     // Without a quorum or a leader, the peers cannot serve either; that is no cause.
     uint32_t unready = (overview->unready & own) == 0 ? overview->unready : 0;
     uint32_t unfit = ~paxos_fit_members(core);
-    MEMBER_SET_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
+    MEMBER_SET_FOREACH(seat, heard & view->voter_mask & ~own & ~stuck & (unfit | unready))
     {
         const char *state = mask_has(unfit, seat)
                                 ? health_message_of(paxos_trouble_of(core, seat))->state
@@ -117,14 +112,14 @@ static struct error list_links_and_clocks(const struct overview *overview)
             error_add(&text,
                       count == 1 ? "; the link between %s and " : "; the links of %s to ",
                       replica_name(replica, seat));
-            add_names(replica, overview->cuts[seat], &text);
+            advice_add_list(replica, overview->cuts[seat], &text);
             error_add(&text, count == 1 ? " fails" : " fail");
         }
     }
     uint32_t clock_count = mask_count(overview->out_of_sync);
     if (clock_count > 0) {
         error_add(&text, "; the %s of ", clock_count == 1 ? "clock" : "clocks");
-        add_names(replica, overview->out_of_sync, &text);
+        advice_add_list(replica, overview->out_of_sync, &text);
         error_add(&text, " %s out of sync", clock_count == 1 ? "is" : "are");
     }
     return text;
@@ -136,10 +131,15 @@ static struct error list_doubts(const struct overview *overview)
     const struct replica *replica = overview->replica;
     uint32_t peers = replica_view(replica)->peers;
     uint32_t others = peers & ~overview->unready;
+    uint32_t troubled = 0;
+    MEMBER_SET_FOREACH(seat, others & overview->warning)
+    {
+        const struct error problems = findings_describe_problems(overview, seat);
+        troubled |= (uint32_t)(problems.text[0] != '\0') << seat;
+    }
     struct error text = {0};
     add_clause(replica, peers & overview->unready, "cannot serve", "cannot serve", &text);
-    add_clause(replica, others & overview->warning, "has a warning", "have warnings",
-               &text);
+    add_clause(replica, troubled, "has a warning", "have warnings", &text);
     add_clause(replica, others & overview->unknown, "is in an unknown state",
                "are in an unknown state", &text);
     return text;
@@ -180,7 +180,7 @@ summary_write(const struct overview *overview, uint32_t warning_count, struct er
         error_add(out, "; %u %s attention", warning_count,
                   warning_count == 1 ? "warning needs" : "warnings need");
     }
-    if (!has_faults && doubts.text[0] != '\0') { // beside a fault, every peer warns of it
+    if (!has_faults && doubts.text[0] != '\0') {
         error_add(out, "; %s", doubts.text);
     }
     error_add(out, ".");

@@ -8,6 +8,7 @@
 #include "replica/mtu_probe.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
+#include "service/members/health_messages.h"
 #include "service/members/levels.h"
 #include "service/members/member_set.h"
 #include "service/pending/errors.h"
@@ -17,88 +18,93 @@
 enum {
     ROUND_TRIP_WARNING_MS = 500, // the election timers adapt up to this round trip
     GROWTH_WARNING_PART = 10,    // warn when a tenth of the quota is left
+    ABSENCE_LONG_MS = 30 * 1000, // longer than the restart of a process
     MEBIBYTE = 1048576,
 };
 
 /* ---- each of these appends its warning and returns true, or appends nothing ---- */
 
-/* True if another member reaches one that this node does not. Then a link has failed. */
-static bool is_any_heard_elsewhere(const struct replica *replica)
-{
-    uint32_t unheard = member_set_of_unheard(replica);
-    uint32_t heard = 0;
-    MEMBER_SET_FOREACH(seat, replica_view(replica)->peers & ~unheard)
-    {
-        heard |= paxos_answering_of(replica_core(replica), seat);
-    }
-    return (heard & unheard) != 0;
-}
-
 /*
- * Advises removing members that are gone for good. They still count for the quorum, so a cluster
- * that was shrunk by only shutting nodes down may stop when one more restarts.
+ * Most absences are restarts, so the advice begins with that, and none of it removes a member.
+ * `cut` has the peers that other members reach.
  */
-static void add_removal_advice(const struct replica *replica, struct error *out)
+static bool add_unreachable(const struct replica *replica,
+                            const struct service_settings *settings,
+                            uint32_t cut,
+                            struct error *out)
 {
-    const struct paxos_view *view = replica_view(replica);
+    const char *own = replica_own_name(replica);
     uint32_t unheard = member_set_of_unheard(replica);
-    if (!view->is_switched || !health_is_ready(replica)) { // a removal needs a quorum
-        return;
-    }
-    error_add(out, ". `consens member rm` removes a node that will not return");
-    if ((unheard & view->voters) == 0 || is_any_heard_elsewhere(replica) ||
-        paxos_count_tolerated(replica_core(replica), view->voters, view->voter_mask) >
-            0) {
-        return;
-    }
-    error_add(out, ". The cluster cannot lose another voter; if it is meant to be "
-                   "smaller, run `consens member keep");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~unheard)
-    {
-        error_add(out, " %s", replica_name(replica, seat));
-    }
-    error_add(out, " --remove`");
-}
-
-static bool add_unreachable(const struct replica *replica, struct error *out)
-{
     if (replica_lacks_quorum(replica)) {
         errors_add_no_quorum(replica, out);
-        advice_add_recover_value(replica, out);
         return true;
     }
-    if (errors_add_unreachable(replica, out) == 0) {
-        return false;
+    bool is_long = false;
+    MEMBER_SET_FOREACH(seat, unheard & ~cut)
+    {
+        is_long |=
+            replica_now_ms(replica) >=
+            paxos_member_of(replica_core(replica), seat).heard_ms + ABSENCE_LONG_MS;
     }
-    error_add(out,
-              " cannot be reached from %s. Start any node that is down; otherwise "
-              "check its log and the network",
-              replica_own_name(replica));
-    add_removal_advice(replica, out);
-    return true;
+    if (advice_add_names(replica, unheard & ~cut, out) > 0) {
+        error_add(out,
+                  " cannot be reached from %s. %sStart any node that is down; otherwise "
+                  "check its log and the network",
+                  own,
+                  replica_view(replica)->role == PAXOS_FORMING
+                      ? "A new cluster needs all of its nodes. "
+                      : "");
+    }
+    if (is_long && health_is_ready(replica)) { // refilling a node needs a quorum
+        error_add(
+            out,
+            ". If a node has lost its disk, start it on an empty directory with %s: "
+            "it copies the data from the others. If it will not return, see "
+            "members.md",
+            settings->glossary != NULL ? "initial-cluster-state=existing" : "--join");
+    }
+    MEMBER_SET_FOREACH(seat, unheard & cut)
+    {
+        error_add(out, "%s" WARNING_LINK, out->text[0] != '\0' ? ". Also, " : "", own,
+                  replica_name(replica, seat));
+    }
+    return unheard != 0;
+}
+
+/* Appends what each of these members reports in its heartbeats, and the remedy. */
+static void add_causes(const struct replica *replica, uint32_t seats, struct error *out)
+{
+    MEMBER_SET_FOREACH(seat, seats)
+    {
+        // The member is heard, so only its first heartbeat can be missing.
+        uint32_t trouble = paxos_trouble_of(replica_core(replica), seat);
+        const struct health_message *words = health_message_of(
+            trouble == PAXOS_TROUBLE_DOWN ? PAXOS_TROUBLE_STARTING : trouble);
+        error_add(out, ". %s %s. %s",
+                  mask_count(seats) == 1 ? "It" : replica_name(replica, seat),
+                  words->state, words->remedy);
+    }
 }
 
 static bool add_learners(const struct replica *replica, struct error *out)
 {
+    const struct paxos_view *view = replica_view(replica);
     // A node that does not vote may not learn whether the others do.
-    bool votes =
-        (replica_view(replica)->voter_mask >> replica_settings_of(replica)->core.seat &
-         1u) != 0;
-    return votes && !replica_lacks_quorum(replica) && errors_add_learners(replica, out);
+    bool votes = mask_has(view->voter_mask, replica_settings_of(replica)->core.seat);
+    if (!votes || replica_lacks_quorum(replica) || !errors_add_learners(replica, out)) {
+        return false;
+    }
+    add_causes(replica, view->voters & view->heard_mask & ~view->voter_mask, out);
+    return true;
 }
 
 static bool add_stuck(const struct replica *replica, struct error *out)
 {
-    if (paxos_stuck_voters(replica_core(replica)) == 0) {
-        return false;
-    }
-    error_add(out, "the log of ");
-    (void)advice_add_names(replica, paxos_stuck_voters(replica_core(replica)), out);
-    error_add(out,
-              " lacks committed writes and has not grown for several seconds: the disk "
-              "is stalled or full, the leader is unreachable, or a snapshot is being "
-              "transferred");
-    return true;
+    uint32_t stuck = paxos_stuck_voters(replica_core(replica));
+    advice_add_seats(replica, "", stuck, " cannot keep up with the committed writes",
+                     out);
+    add_causes(replica, stuck, out);
+    return stuck != 0;
 }
 
 static bool add_slow_disk(const struct replica *replica, struct error *out)
@@ -180,7 +186,6 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
         const char *name;
         bool (*add)(const struct replica *, struct error *);
     } KINDS[] = {
-        {"unreachable", add_unreachable},
         {"learners", add_learners},
         {"stuck", add_stuck},
         {"delay", health_add_delay},
@@ -222,7 +227,11 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
              names.text);
     }
     uint32_t count = mask_count(replica_view(replica)->voters);
-    if (count % 2 == 0 && paxos_config_of(replica_core(replica))->is_guest == 0) {
+    // A learner that is about to vote makes the number odd, as when a member is replaced.
+    uint32_t joining = replica_view(replica)->members & ~replica_view(replica)->voters &
+                       ~paxos_latest_of(replica_core(replica))->replicas;
+    if (count % 2 == 0 && joining == 0 &&
+        paxos_config_of(replica_core(replica))->is_guest == 0) {
         WARN(list, "even_voters",
              "a cluster of %u %s tolerates %s, the same as a cluster of %u: "
              "use an odd number of %s",
@@ -254,10 +263,47 @@ static void warn_of_settings(const struct service_settings *settings, struct lis
     }
 }
 
+static void add_quota(const struct replica *replica, struct error *out)
+{
+    const struct state_limit limit = replica_state_limit(replica);
+    if (errors_add_etcd_quota(replica, out)) {
+        return;
+    }
+    error_add(out,
+              "the data takes %.1f of the %.1f MiB for which %s has %s. At that quota, "
+              "writes that add data fail with 507. Delete keys, or %s there and on each "
+              "node with the same limit",
+              (double)kv_bytes(replica_state(replica)) / MEBIBYTE,
+              (double)limit.bytes_max / MEBIBYTE, replica_name(replica, limit.seat),
+              limit.is_for_disk ? "disk space" : "memory",
+              limit.is_for_disk ? "enlarge the volume" : "raise server/limits/memory");
+}
+
+/* The two kinds have one cause, so with both, `quota` is listed without a text. */
+static void warn_of_quota(const struct replica *replica, struct list *list)
+{
+    uint64_t bytes_max = replica_state_limit(replica).bytes_max;
+    bool is_near =
+        kv_bytes(replica_state(replica)) >= bytes_max - bytes_max / GROWTH_WARNING_PART;
+    bool is_out = replica_lacks_room(replica);
+    if (is_near && is_out) {
+        buffer_append(list->texts, "quota\0", sizeof "quota\0");
+    }
+    if (is_near || is_out) {
+        error_add(&list->next, "the store is %s",
+                  is_out ? "out of space (alarm NOSPACE)" : "nearly full");
+        if (bytes_max != UINT64_MAX) {
+            error_add(&list->next, ": ");
+            add_quota(replica, &list->next);
+        }
+        error_add(&list->next, ". `consens ls --sizes` shows the largest prefixes");
+        warn(list, is_out ? "nospace" : "quota", list->next.text);
+    }
+}
+
 static void warn_of_space(const struct replica *replica, struct list *list)
 {
     const struct replica_storage storage = replica_storage_of(replica);
-    const struct state_limit limit = replica_state_limit(replica);
     uint64_t bytes = kv_bytes(replica_state(replica));
     if (storage.space_error != NULL) {
         WARN(list, "disk_full",
@@ -276,24 +322,7 @@ static void warn_of_space(const struct replica *replica, struct list *list)
              "retries automatically",
              storage.snapshot_error);
     }
-    bool is_near = bytes >= limit.bytes_max - limit.bytes_max / GROWTH_WARNING_PART;
-    if (is_near && errors_add_etcd_quota(replica, &list->next)) {
-        warn(list, "quota", list->next.text);
-    } else if (is_near) {
-        WARN(list, "quota",
-             "the data takes %llu of the %llu bytes for which %s has %s. At that quota, "
-             "writes that add data fail with 507. Delete keys, or add capacity to that "
-             "node",
-             (unsigned long long)bytes, (unsigned long long)limit.bytes_max,
-             replica_name(replica, limit.seat),
-             limit.is_for_disk ? "disk space" : "memory");
-    }
-    if (replica_lacks_room(replica)) {
-        warn(list, "nospace",
-             "the store is out of space (alarm NOSPACE): new values are refused "
-             "unless they fit the rest of the quota. `consens ls --sizes` "
-             "shows the largest prefixes");
-    }
+    warn_of_quota(replica, list);
     const struct replica_settings *own = replica_settings_of(replica);
     if (!mask_has(replica_view(replica)->voters, own->core.seat) &&
         own->state_bytes_max != 0 && bytes > own->state_bytes_max) {
@@ -324,6 +353,9 @@ uint32_t warnings_collect(const struct replica *replica,
     _Static_assert(sizeof NAMES / sizeof *NAMES == NODE_STATS_WARNINGS,
                    "enum figures_warning");
     struct list list = {.texts = out};
+    warn(&list, "unreachable",
+         add_unreachable(replica, settings, stats->cut_peers, &list.next) ? list.next.text
+                                                                          : NULL);
     warn_of_cluster(replica, &list);
     warn_of_settings(settings, &list);
     if (settings->security == SERVICE_OPEN && kv_user_count(replica_state(replica)) > 0) {

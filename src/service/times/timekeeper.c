@@ -69,6 +69,29 @@ void timekeeper_sample(struct timekeeper *keeper)
     }
 }
 
+/* Says why a time is missing, and names the nearest one that can be read. */
+static void explain_gap(const struct timeline *timeline,
+                        uint64_t time_s,
+                        struct timeline_match match,
+                        struct error *out)
+{
+    uint64_t oldest_s = timeline_find_oldest(timeline, timeline->last.oldest_revision);
+    error_add(out, "is not on this node's record");
+    if (time_s < oldest_s) {
+        error_add(out, ", which begins at %s. Name that time or a later one",
+                  timestamp_format(oldest_s, 0).text);
+        return;
+    }
+    error_add(out, "%s. Name a revision, or another time",
+              oldest_s == 0 ? ", which is still empty"
+              : match.was_running
+                  ? ": the node could not confirm then that it was up to date"
+                  : ": the node has restarted since, or its clock has skipped that time");
+    if (oldest_s != 0 && match.before_s >= oldest_s) {
+        error_add(out, ", such as %s", timestamp_format(match.before_s, 0).text);
+    }
+}
+
 /* Replaces the time of a read by its revision. An uncertain time is refused, never approximated. */
 enum cs_status
 timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *out_why)
@@ -103,14 +126,7 @@ timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *o
                            "Name a revision, or another time");
         break;
     case TIMELINE_GAP:
-        error_add(out_why, "is not on this node's record, which has gaps after "
-                           "downtime, lag, a crash or a clock step. "
-                           "Name a revision, or another time");
-        if (match.before_s != 0 &&
-            timeline_find_revision(&keeper->timeline, match.before_s).revision >=
-                keeper->timeline.last.oldest_revision) {
-            error_add(out_why, ", such as %s", timestamp_format(match.before_s, 0).text);
-        }
+        explain_gap(&keeper->timeline, past->at_s, match, out_why);
         break;
     }
     return CS_CHANGES_LOST;

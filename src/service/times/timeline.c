@@ -208,6 +208,7 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
     if (seen_count > 1) {
         return (struct timeline_match){.verdict = TIMELINE_AMBIGUOUS};
     }
+    match.was_running = seen_count == 1;
     return match;
 }
 

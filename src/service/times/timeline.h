@@ -61,6 +61,7 @@ struct timeline_match {
     enum timeline_verdict verdict;
     uint64_t revision; // if it is known
     uint64_t before_s; // of a gap: the last recorded second before it; 0: none
+    bool was_running;  // of a gap: a run has seen that second
 };
 
 void timeline_fini(struct timeline *timeline);

@@ -22,13 +22,13 @@ is 'all members have the release of the program' "[\"$(field 0 version)\"]" \
     "$(members '[.members[] | .version, .report.release] | unique')"
 
 echo damaged >secret-of-n2
-finding=$(until_true 30 finds 0 '^n2 warns of: .*secret')
+finding=$(until_true 30 finds 0 '^n2 has a problem with the secret file')
 like "n1 names the warning of n2" 'consens status --node n2' "$finding"
 is 'but not as its own' '' "$(as_root "$(url 0)/-/status" | jq -r '.warnings[] | select(test("secret"))')"
 "$consens" ready --node n1 >/dev/null
 is 'and stays ready' 0 $?
 screen=$(/usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" status --all </dev/null)
-like 'a terminal shows it' 'finding: n2 warns of: .*secret' "$screen"
+like 'a terminal shows it' 'finding: n2 has a problem with the secret file' "$screen"
 like 'the command of the finding shows the whole warning' 'secret-of-n2' "$("$consens" status --node n2)"
 said=$("$consens" status --node n9 2>&1)
 like 'an unknown name is refused' '^2 .*no member is named n9' "$? $said"

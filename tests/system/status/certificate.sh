@@ -68,13 +68,13 @@ etcdctl --endpoints "$(url 1)" watch k &>/dev/null &
 helpers+=($!)
 for i in 1 2; do
     soon "m$i warns" shows $i 'clients reject the certificate in --cert-file'
-    soon 'and the good member shows that' shows 0 "m$i warns of: .*certificate"
+    soon 'and the good member shows that' shows 0 "m$i .*a problem with a certificate"
 done
 soon 'the log has the warning' grep -q 'warning_begins name=certificate' node-1.log
 soon 'the good member has none of its own' omits 0 'clients reject'
 soon 'all stay ready' all_ready
 
 issue 1 IP:127.0.0.2
-soon 'the right certificate ends the warning' omits 0 'm1 warns of: .*certificate'
+soon 'the right certificate ends the warning' omits 0 'm1 .*a problem with a certificate'
 is 'a client uses another name' 200 "$(by_name 2 kv.test)"
 soon 'which ends it too' omits 0 certificate

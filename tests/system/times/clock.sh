@@ -17,7 +17,7 @@ on 0 put app/color blue --quiet
 blue=$(mark 0)
 
 set_clock 3600
-like 'a skipped time is a gap' "not on this node's record" "$(at "$(utc $((EPOCHSECONDS + 1800)))")"
+like 'a skipped time is a gap' "not on this node's record: .*its clock has skipped that time" "$(at "$(utc $((EPOCHSECONDS + 1800)))")"
 set_clock 0
 on 0 put app/color red --quiet
 for _ in 1 2 3 4; do red=$(mark 0); done

@@ -25,7 +25,8 @@ like 'a later key is not found' '^1: .*not_found' "$(outcome on 0 get app/later 
 india=$(TZ=IST-5:30 date -d "$blue" +%FT%T)
 is 'a time is local' "0: consens get: $india+05:30 is revision 2 1" \
     "$(TZ=IST-5:30 outcome on 0 get app/a --at "${india/T/ }")"
-like 'an age before the start is refused' "^4: .*not on this node's record" "$(outcome on 0 ls --at 1h30m)"
+like 'an age before the start is refused, with the earliest time' \
+    "^4: .*not on this node's record, which begins at $(field 0 history_since)\\. Name that" "$(outcome on 0 ls --at 1h30m)"
 like 'so is the future' '^2: .*in the future.*yesterday' "$(outcome on 0 ls --at '2999-01-01 00:00')"
 like '... a bad time' '^2: .*is invalid' "$(outcome on 0 ls --at 25:00)"
 like '... and a revision beside it' '^2: .*either --at or --revision' "$(outcome on 0 ls --at 1s --revision 1)"
