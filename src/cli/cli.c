@@ -14,6 +14,7 @@
 #include "cli/out_of_memory.h"
 #include "cli/pid_one.h"
 #include "cli/remote/hints.h"
+#include "cli/terminal/terminal.h"
 #include "client/request.h"
 #include "config/names.h"
 #include "config/shell_command.h"
@@ -275,6 +276,7 @@ int cli_main(int argc, char **argv)
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
+    terminal_wrap_messages(NULL);
     hints_note_program(argc > 0 ? argv[0] : "consens", argc > 1 ? argv[1] : "");
     if (argc > 0 && shell_command_is_etcd(argv[0])) {
         if (argc < 2 || strcmp(argv[1], "consens") != 0) {

@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
-#include "cli/terminal/terminal.h"
 #include "config/environment.h"
 #include "config/names.h"
 
@@ -295,7 +294,6 @@ int cli_parse(int argc,
             named[count++] = row;
         }
     }
-    terminal_wrap_messages(NULL);
     opterr = 0;
     optind = 0; // resets getopt_long()
     int value = 0;

@@ -21,7 +21,7 @@ const ROLES = {
   preparing: ['Taking over', 'warning'],
   starting: ['Starting', 'warning'],
   forming: ['Forming', 'warning'],
-  gated: ['Not voting yet', 'warning'],
+  gated: ['Starting', 'warning'],
   guest: ['Learner', 'warning'],
   abstaining: ['Not voting', 'warning'],
   unheard: ['Unreachable', 'error'],
@@ -123,7 +123,7 @@ function totals(status) {
 function describeState({ report, role }) {
   if (!report) return ['Unknown', role === 'unheard' ? 'error' : 'warning'];
   if (!report.serves) return ['Cannot serve', 'error'];
-  return report.problems ? [`Has ${report.problems}`, 'warning'] : ['Serves'];
+  return report.problems ? [`Has ${report.problems}`, 'warning'] : ['Up'];
 }
 
 /** @param {Member} member */

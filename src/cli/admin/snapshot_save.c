@@ -563,7 +563,6 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
     struct etcd_url url;
     int code = target_read_credential(remote->command, &remote->target);
     hints_note(remote);
-    terminal_wrap_messages(hints_complete);
     code = code == CLI_OK ? etcd_url_find(remote, (uint32_t)save.timeout_ms, &url) : code;
     if (code == CLI_OK) {
         save.url = &url;

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/remote/local_time.h"
 #include "cli/remote/sources.h"
+#include "cli/terminal/terminal.h"
 #include "config/shell_command.h"
 
 #include <fnmatch.h>
@@ -102,7 +103,7 @@ void hints_note_program(const char *path, const char *first_argument)
 
 const char *hints_program(FILE *stream)
 {
-    return stream == stderr || isatty(fileno(stream)) != 0 ? program + 1 : "consens";
+    return stream == stderr || terminal_is(stream) ? program + 1 : "consens";
 }
 
 /* Variables become options, because they may have been set for one command only. */
@@ -125,7 +126,7 @@ void hints_note(const struct remote *remote)
     print_file(out, "--key", remote->tls.key);
     (void)fputs(remote->tls.trusts_any ? " --insecure-skip-tls-verify" : "", out);
     (void)fclose(out);
-    log_set_rewriter(hints_complete);
+    terminal_wrap_messages(hints_complete);
 }
 
 size_t hints_complete(char text[LOG_LINE_BYTES])
@@ -214,7 +215,7 @@ void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,
                          const struct consens_answer *cleared)
 {
-    if (isatty(STDERR_FILENO) == 0 ||
+    if (!terminal_is(stderr) ||
         view_is_text(view_of(cleared->value, cleared->value_bytes), "0")) {
         return;
     }

@@ -7,7 +7,6 @@
 #include "cli/remote/fencing.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/remote.h"
-#include "cli/terminal/terminal.h"
 #include "client/request.h"
 
 #include <string.h>
@@ -273,7 +272,6 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
         return code;
     }
     hints_note(remote);
-    terminal_wrap_messages(hints_complete);
     bool is_valid =
         remote->operation == 0 ||
         (check_arguments(remote, remote->operation) && check_combination(remote));
