@@ -184,7 +184,7 @@ groups:
         annotations:
           summary: '{{ or $labels.pod $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space.'
           description: >-
-            Enlarge the volume, or delete other files on it. A node needs three times the data size plus 350 MB.
+            Enlarge the volume, or delete other files on it. capacity.md says how large it must be.
 
       - alert: ConsensQuotaNearlyFull
         expr: max by (namespace, job, cluster) (consens_state_bytes / consens_state_bytes_max) > 0.8

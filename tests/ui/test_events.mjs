@@ -20,12 +20,12 @@ test('an outage blames only the nodes that are down', async (rig) => {
     rig.allow(/status of 503/);
     const { nodes: [n1, n2, n3] } = await rig.cluster({ nodes: 3 });
     const page = await rig.open(n2);
-    const healthy = ['All 3 nodes are healthy, and the cluster can lose 1.', 'Serves', 'Serves', 'Serves'];
+    const healthy = ['All 3 nodes are healthy, and the cluster can lose 1.', 'Up', 'Up', 'Up'];
     await reads(page, 'healthy', ...healthy);
 
     await n1.kill('SIGTERM');
     await reads(page, 'restart', 'n1 is unreachable: the cluster works, but cannot lose another node.',
-        `n1 cannot be reached from n2. ${START}`, 'Unknown', 'Serves', 'Serves');
+        `n1 cannot be reached from n2. ${START}`, 'Unknown', 'Up', 'Up');
 
     await n3.kill();
     await reads(page, 'lost-majority', 'n2 has no quorum and cannot serve: n1 and n3 are unreachable.',
@@ -58,7 +58,7 @@ test('a nearly full store is one warning, and no fault of a node', async (rig) =
         'All 3 nodes are up, and the cluster can lose 1; 1 warning needs attention.',
         'the store is nearly full: the data takes 29.0 of the 32.0 MiB for which n2 has memory. At that quota, writes '
         + 'that add data fail with 507. Delete keys, or raise server/limits/memory there and on each node with the '
-        + 'same limit. `consens ls --sizes` shows the largest prefixes', 'Serves', 'Serves', 'Serves');
+        + 'same limit. `consens ls --sizes` shows the largest prefixes', 'Up', 'Up', 'Up');
 });
 
 test('the same warning on all nodes is one message', async (rig) => {

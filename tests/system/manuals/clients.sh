@@ -27,7 +27,7 @@ is 'the commands for tokens' "$(grep -hv '^\$ ' 1. 2.)" \
 # shellcheck source=/dev/null
 . ./3.sh >put.out 2>&1
 is 'the command line' created "$(cat put.out)"
-is curl hello "$(sh 4.sh 2>curl.err)"
+is curl hello "$(script -qec 'sh 4.sh' /dev/null </dev/null | tr -d '\r')"
 is Python hello "$(/usr/bin/python3 5.python 2>&1)"
 is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 6.js 2>&1)"
 is pyzmq hello "$(/usr/bin/python3 7.python 2>&1)"
