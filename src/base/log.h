@@ -50,7 +50,7 @@ struct log_term {
 
 /* A warning, an error or a message that has such terms gets `key="for TERM, use MEANING"`. */
 void log_set_glossary(const char *key, const struct log_term *terms);
-/* True if the term begins within the first `bytes` of the string, and no longer word continues it. */
+/* True if the term begins within the first `bytes` of the string, and ends a word there. */
 bool log_has_term(const char *text, size_t bytes, const char *term);
 
 /* `rewrite` edits each plain message before masking, and returns its length. It must not log. */

@@ -89,19 +89,19 @@ static void members_show_what_this_node_knows(void **state)
     (void)state;
     struct nodes *nodes = nodes_new(3);
     // All have met, but no heartbeat was answered yet.
-    expect(
-        nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
-        "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
-        "\"role\":\"forming\",\"address\":\"n1\",\"durable\":0,\"decided\":0,"
-        "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":6,"
-        "\"version\":\"0.0-test\",\"url\":null,\"client\":null,"
-        "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\","
-        "\"report\":{\"release\":\"0.0-test\",\"serves\":false,"
-        "\"warnings\":[],\"hears\":[\"n2\",\"n3\"],\"clock_offset_ms\":0,\"problems\":null}},"
-        "{\"name\":\"n2\",\"seat\":1,"
-        "\"role\":null,\"address\":\"n2\",\"durable\":null,\"decided\":null,"
-        "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null,"
-        "\"version\":null,\"url\":null,");
+    expect(nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
+           "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
+           "\"role\":\"forming\",\"address\":\"n1\",\"durable\":0,\"decided\":0,"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":6,"
+           "\"version\":\"0.0-test\",\"url\":null,\"client\":null,"
+           "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\","
+           "\"report\":{\"release\":\"0.0-test\",\"serves\":false,"
+           "\"warnings\":[],\"hears\":[\"n2\",\"n3\"],\"clock_offset_ms\":0,"
+           "\"problems\":null}},"
+           "{\"name\":\"n2\",\"seat\":1,"
+           "\"role\":null,\"address\":\"n2\",\"durable\":null,\"decided\":null,"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null,"
+           "\"version\":null,\"url\":null,");
     uint32_t leader = nodes_run_until_led(nodes);
     (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
     nodes_run(nodes, 300);

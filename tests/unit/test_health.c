@@ -146,9 +146,9 @@ static void a_follower_whose_disk_hangs_is_no_reserve(void **state)
     for (uint32_t seat = 0; seat < 3; seat++) {
         expect(nodes, seat, OP_STATUS, CS_OK,
                "\"failures_tolerated\":0,\"warnings\":[\"n");
-        expect(
-            nodes, seat, OP_STATUS, CS_OK,
-            "cannot keep up with the committed writes. It has stopped storing writes. Check its disk");
+        expect(nodes, seat, OP_STATUS, CS_OK,
+               "cannot keep up with the committed writes. It has stopped storing "
+               "writes. Check its disk");
         if (seat != (leader + 1) % 3) {
             EXPECT_SUMMARY(nodes, seat, "degraded",
                            "n%u has stopped storing writes" NO_RESERVE,

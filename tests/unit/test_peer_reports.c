@@ -198,7 +198,8 @@ static void every_node_names_a_cut_link_to_the_leader(void **state)
 }
 
 #define CUT                                                                              \
-    "the link between n1 and n2 fails, although both run. Check the addresses, firewalls and MTU between their peer ports, in both directions"
+    "the link between n1 and n2 fails, although both run. Check the addresses, "         \
+    "firewalls and MTU between their peer ports, in both directions"
 
 static void three_nodes_cannot_lose_the_one_between_two_followers(void **state)
 {

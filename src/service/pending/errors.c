@@ -363,13 +363,14 @@ static void add_no_leader(const struct replica *replica, struct error *out)
             own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
     } else if (is_cut_off ||
                (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX)) {
-        error_add(
-            out,
-            "the link between %s and the leader %s %s. Nothing was applied; use another node, and check that link. "
-            "Local reads (consistency=local) still work",
-            own, replica_name(replica, leader),
-            mask_has(view->heard_mask, leader) ? "is too slow, or loses large packets"
-                                               : "is down");
+        error_add(out,
+                  "the link between %s and the leader %s %s. Nothing was applied; use "
+                  "another node, and check that link. "
+                  "Local reads (consistency=local) still work",
+                  own, replica_name(replica, leader),
+                  mask_has(view->heard_mask, leader)
+                      ? "is too slow, or loses large packets"
+                      : "is down");
     } else {
         error_add(out,
                   "%s has no leader: an election is in progress. Nothing was applied; "

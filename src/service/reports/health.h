@@ -38,7 +38,8 @@ uint32_t warnings_collect(const struct replica *replica,
 bool warnings_add_volume(const struct replica *replica, struct error *out); // false: none
 /* %s, %s: the names of its ends. */
 #define WARNING_LINK                                                                     \
-    "the link between %s and %s fails, although both run. Check the addresses, firewalls and MTU between their peer ports, in both directions"
+    "the link between %s and %s fails, although both run. Check the addresses, "         \
+    "firewalls and MTU between their peer ports, in both directions"
 /* %s: the reason. */
 #define WARNING_OTHER_RELEASE                                                            \
     "messages from another node are rejected: %s. Run the same release on all nodes"

@@ -1,5 +1,5 @@
 /*
- * warning_kinds.h - words for the kinds of warnings in a node's report, which carries no texts (H5).
+ * warning_kinds.h - words for the kinds of warnings in a node's report, which has no texts (H5).
  * A list of kinds is a string in which each is followed by a space.
  *
  * Thread: any.
