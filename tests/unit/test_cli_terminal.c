@@ -109,9 +109,13 @@ static void a_table_aligns_its_pages_under_one_heading(void **state)
                 "KEY    SIZE  NOTE\n"
                 "grüne     7  x\n"
                 "b        12\n");
-    assert_page(&table, "wider-than-half-of-it\t1\ty\nc\t2\tz\n",
-                "wider-than-half-of-it     1  y\n"
+    assert_page(&table, "nearly-as-wide-as-the-screen\t1\ty\nc\t2\tz\n",
+                "nearly-as-wide-as-the-screen     1  y\n"
                 "c         2  z\n");
+    assert_page(&(struct table){.heading = "KEY\tSIZE", .columns = 60},
+                "wider-than-half-of-the-screen-but-ok\t1\n",
+                "KEY                                   SIZE\n"
+                "wider-than-half-of-the-screen-but-ok  1\n");
 }
 
 static void a_narrow_table_omits_idle_columns_first(void **state)

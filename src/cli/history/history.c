@@ -9,11 +9,13 @@
 #include "cli/console.h"
 #include "cli/history/prefix.h"
 #include "cli/remote/local_time.h"
+#include "cli/terminal/terminal.h"
 
 #include <inttypes.h>
 
 enum {
-    PAGE_BYTES = 4096, // of rows that a terminal gets at once, so that they align
+    PAGE_BYTES = 4096,   // of rows that a terminal gets at once, so that they align
+    VALUE_COLUMNS = 200, // that a terminal gets of each value
     WRITES_DEFAULT = 1000,
     WRITES_MAX = 10000, // each takes memory, and a request for its time
 };
@@ -50,8 +52,10 @@ static void print_change(struct history_walk *walk,
         json_close_line(&json);
     } else {
         text_append(line, is_put ? "\t" : "");
-        escape_append(line, value);
-        text_append(line, "\n");
+        const struct cs_view shown =
+            walk->table.heading != NULL ? terminal_fit(value, VALUE_COLUMNS) : value;
+        escape_append(line, shown);
+        text_append(line, shown.bytes < value.bytes ? "... (--json shows all)\n" : "\n");
     }
     if (walk->table.heading == NULL || line->bytes >= PAGE_BYTES) {
         table_print(&walk->table);

@@ -6,8 +6,8 @@
 
 #define DEV_FILE "./consens-dev/consens.cfg"
 #define OTHER_NODES                                                                      \
-    "That is the default endpoint; name others with --endpoints or CONSENS_ENDPOINTS, "  \
-    "or a cluster's file with --config or CONSENS_CONFIG"
+    "Only that default endpoint was tried; name other nodes with --endpoints or "        \
+    "CONSENS_ENDPOINTS, or a cluster's file with --config or CONSENS_CONFIG"
 
 const char *advice_for_default_endpoint(void)
 {

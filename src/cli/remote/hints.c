@@ -223,8 +223,9 @@ void hints_explain_clear(const struct remote *remote,
         log_message("consens clear: the node's history no longer has the deleted keys. "
                     "To get them from a backup, see going-back.md");
     } else {
-        log_message("consens clear: while the history has the keys, this brings back "
-                    "those without a TTL, an owner or a lease:");
+        log_message(
+            "consens clear: to undo this, except for keys with a TTL, an owner or "
+            "a lease:");
         hints_print(remote,
                     (struct hint){.undone = cleared->revision, .is_confirmed = true});
     }

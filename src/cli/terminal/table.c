@@ -5,7 +5,7 @@
 #include "cli/console.h"
 #include "cli/terminal/terminal.h"
 
-enum { GAP = 2, CUT_COLUMNS_MIN = 12 };
+enum { GAP = 2, CUT_COLUMNS_MIN = 12, OTHER_COLUMNS_MIN = 24 };
 
 static const char CUT[] = "...";
 
@@ -36,9 +36,11 @@ static size_t read_heading(const char *heading, struct column *out, struct cs_bu
     return count;
 }
 
-/* A cell that is wider than half of the screen shifts only its own row. */
+/* A cell that leaves no room for the other columns shifts only its own row. */
 static void widen(struct table *table, struct column *columns, struct cs_view rows)
 {
+    const size_t width_max =
+        larger(minus(table->columns, OTHER_COLUMNS_MIN), OTHER_COLUMNS_MIN);
     struct cs_view row;
     struct cs_view cell;
     for (bool is_title = !table->has_begun; text_take_part(&rows, '\n', &row);
@@ -46,8 +48,7 @@ static void widen(struct table *table, struct column *columns, struct cs_view ro
         for (size_t i = 0; text_take_part(&row, '\t', &cell); i++) {
             const size_t width =
                 columns[i].is_cut ? CUT_COLUMNS_MIN : terminal_width(cell);
-            table->widths[i] =
-                larger(table->widths[i], width <= table->columns / 2 ? width : 0);
+            table->widths[i] = larger(table->widths[i], width <= width_max ? width : 0);
             columns[i].has_content |=
                 !is_title && !view_is_text(cell, "0") && !view_is_text(cell, "-");
         }

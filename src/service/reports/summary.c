@@ -30,11 +30,6 @@ static struct error list_faults(const struct overview *overview)
     uint32_t all = member_set_of_members(replica);
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
     uint32_t heard = all & (view->heard_mask | own);
-    MEMBER_SET_FOREACH(seat, heard & view->voter_mask) // heartbeats notice a stop first
-    {
-        heard &=
-            ~((uint32_t)(paxos_trouble_of(core, seat) == PAXOS_TROUBLE_DOWN) << seat);
-    }
     // A node that does not vote may not learn whether the others do.
     uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
     struct error faults = {0};
@@ -48,7 +43,7 @@ static struct error list_faults(const struct overview *overview)
     // Without a quorum or a leader, the peers cannot serve either; that is no cause.
     uint32_t unready = (overview->unready & own) == 0 ? overview->unready : 0;
     uint32_t unfit = ~paxos_fit_members(core);
-    MEMBER_SET_FOREACH(seat, heard & view->voter_mask & ~own & ~stuck & (unfit | unready))
+    MEMBER_SET_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
     {
         const char *state = mask_has(unfit, seat)
                                 ? health_message_of(paxos_trouble_of(core, seat))->state

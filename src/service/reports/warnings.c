@@ -56,12 +56,12 @@ static bool add_unreachable(const struct replica *replica,
                       : "");
     }
     if (is_long && health_is_ready(replica)) { // refilling a node needs a quorum
-        error_add(
-            out,
-            ". If a node has lost its disk, start it on an empty directory with %s: "
-            "it copies the data from the others. If it will not return, see "
-            "members.md",
-            settings->glossary != NULL ? "initial-cluster-state=existing" : "--join");
+        error_add(out,
+                  ". If it reports that its data is lost, add %s, which copies the data "
+                  "from the others and overwrites none. If its machine is gone, see "
+                  "members.md in the manuals",
+                  settings->glossary != NULL ? "initial-cluster-state=existing"
+                                             : "--join");
     }
     MEMBER_SET_FOREACH(seat, unheard & cut)
     {

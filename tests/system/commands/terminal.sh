@@ -47,6 +47,9 @@ like '... and omits columns on a narrow terminal' '^NAME ROLE STATE LAG URL\|' "
 when='20[-0-9T:]+(Z|\+00:00) [0-9]+ s'
 like 'history has a heading and ages' "^REVISION TIME AGE EVENT VALUE\|[0-9]+ $when put red\|[0-9]+ $when put blue$" "$(plain history app/color)"
 like '... also for a prefix' "^REVISION TIME AGE EVENT KEYS\|[0-9]+ $when put app/new\|" "$(plain history --prefix app/)"
+"$consens" put long "$(printf %05000d 0)" >/dev/null
+like '... and cuts a long value' ' put 0{200}\.\.\. \(--json shows all\)$' "$(plain history long)"
+like '... but not in a pipe' '0{250}$' "$("$consens" history long)"
 like 'token ls has a heading' '^NAME RIGHTS\|.*web read .*, write "web/"' "$(plain token ls)"
 is 'ls --sizes has units' 'SIZE KEYS NAME| 2.0 KiB 3 app/' "$(plain ls --sizes app | sed 's/^ //')"
 like 'top has units' 'REQUESTS/S.* WORK .*COSTLIEST.*root@.*% +[0-9.]+ (Ki)?B ' "$(NO_COLOR=1 first_top | paste -s)"

@@ -24,7 +24,7 @@ are() { [ "$(memberships)" = "$1" ]; }
 expect() { until_true 10 are "$2"; is "$1" "$2" "$(memberships)"; }
 has_level() { [ "$(field 0 cluster_level)" = "$(field 0 level)" ]; }
 has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; }
-warns() { field 0 warnings | grep -q 'member keep'; }
+warns() { field 0 warnings | grep -q ', .* cannot be reached'; }
 is_unheard() { "$consens" member ls --endpoints "$(url 0)" | grep -q "^$(name "$1") *unheard"; }
 
 like 'a cluster that is not there is an error' '^4 ' "$(keep 0 1 2 -- --timeout 100ms)"
@@ -64,8 +64,7 @@ until_true 30 all_ready
 kill_nine 3
 kill_nine 4
 until_true 20 warns
-like 'the status names the command once no tolerance is left' \
-    'cannot lose another voter.*member keep( 127.0.0.1:[0-9]+){3} --remove`' "$(field 0 warnings)"
+is 'the status advises no removal, even if no tolerance is left' '' "$(field 0 warnings | grep 'consens member')"
 kill_nine 1
 keep 0 1 2 -- --remove --wait 30s >"$work/first" &
 first=$!

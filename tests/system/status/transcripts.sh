@@ -55,6 +55,8 @@ case_outages() {
     lose 2
     reads down-for-good 1 32
     ack 0 later
+    begin 2
+    exits 2 'If the data is lost, or the node is new, start n3 with'
     begin 2 --join
     has_all 0 1 2
     settle
