@@ -31,7 +31,7 @@ test('an outage blames only the nodes that are down', async (rig) => {
     await reads(page, 'lost-majority', 'n2 has no quorum and cannot serve: n1 and n3 are unreachable.',
         '2 of 3 nodes cannot be reached from n2 (no response from n1, n3); writes and linearizable reads need a '
         + 'quorum of 2. Start or reconnect the missing nodes; local reads (consistency=local) still work. If their '
-        + 'disks are permanently lost, see consens recover', 'Unknown', 'Cannot serve', 'Unknown');
+        + 'disks are permanently lost, see recovery.md', 'Unknown', 'Cannot serve', 'Unknown');
 
     n1.start();
     n3.start();
@@ -58,7 +58,7 @@ test('a nearly full store is one warning, and no fault of a node', async (rig) =
         'All 3 nodes are up, and the cluster can lose 1; 1 warning needs attention.',
         'the store is nearly full: the data takes 29.0 of the 32.0 MiB for which n2 has memory. At that quota, writes '
         + 'that add data fail with 507. Delete keys, or raise server/limits/memory there and on each node with the '
-        + 'same limit. `consens ls --sizes` shows the largest prefixes', 'Up', 'Up', 'Up');
+        + 'same limit. `consens ls --sizes` shows the size of each prefix', 'Up', 'Up', 'Up');
 });
 
 test('the same warning on all nodes is one message', async (rig) => {

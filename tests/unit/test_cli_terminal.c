@@ -35,6 +35,11 @@ static void a_command_stays_on_one_line(void **state)
     assert_wraps(9, "run `consens member ls`, then", "run\n`consens member ls`,\nthen");
     assert_wraps(9, "or (\"consens ls 'a b'\")", "or\n(\"consens ls 'a b'\")");
     assert_wraps(9, "to undo it:\n  consens undo 7", "to undo\nit:\n  consens undo 7");
+    assert_wraps(9, "run consens recover FILE --node n1 on it",
+                 "run\nconsens recover FILE --node n1\non it");
+    assert_wraps(9, "use etcdctl member add. NTP too",
+                 "use\netcdctl member add.\nNTP too");
+    assert_wraps(9, "consens put: --ttl is bad", "consens put:\n--ttl is\nbad");
     assert_wraps(9, "n1's log and n2's", "n1's log\nand n2's");
     assert_wraps(9, "a \"stray quote\nends\" here", "a \"stray\nquote\nends\"\nhere");
 }

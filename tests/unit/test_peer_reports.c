@@ -181,6 +181,7 @@ static void every_node_names_a_cut_link_to_the_leader(void **state)
         "\"health\":\"degraded\",\"summary\":\"n2 "
         "is cut off from the leader and cannot serve: the cluster works, but cannot lose "
         "another node; the link between n2 and n3 fails.");
+    expect(0, OP_STATUS, "in both directions\"]");
     expect(0, OP_METRICS, "consens_member_serves{member=\"n2\"} 0");
     expect(0, OP_READY, "");
     for (uint32_t seat = 0; seat < 3; seat++) {
@@ -236,6 +237,17 @@ static void nodes_with_the_same_problem_share_one_message(void **state)
     expect(1, OP_STATUS, "[\"n1 has a log that is not synced on each write. For");
     expect(1, OP_STATUS, "\"n3 has ports in the ephemeral range. For");
     expect(0, OP_STATUS, "\"n3 has ports in the ephemeral range and a file system");
+}
+
+static void a_full_disk_is_one_problem(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        warning_kinds_describe("ports slow_disk disk_full small_volume snapshots ", "")
+            .text,
+        "ports in the ephemeral range, a slow disk and a full disk");
+    assert_string_equal(warning_kinds_describe("snapshots ", "").text,
+                        "failed to write a snapshot");
 }
 
 static void a_kind_of_a_newer_release_is_not_printed(void **state)
@@ -547,6 +559,7 @@ int main(void)
         cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,
                                   end),
         cmocka_unit_test_teardown(nodes_with_the_same_problem_share_one_message, end),
+        cmocka_unit_test(a_full_disk_is_one_problem),
         cmocka_unit_test(a_kind_of_a_newer_release_is_not_printed),
         cmocka_unit_test_teardown(five_nodes_count_only_a_fully_linked_quorum, end),
         cmocka_unit_test_teardown(a_stopped_node_is_unknown_and_blames_no_link, end),

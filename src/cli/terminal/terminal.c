@@ -1,4 +1,4 @@
-#define _GNU_SOURCE // vasprintf(), wcwidth()
+#define _GNU_SOURCE // vasprintf(), wcwidth(), FNM_EXTMATCH
 
 #include "cli/terminal/terminal.h"
 
@@ -8,12 +8,15 @@
 #include "base/text.h"
 #include "base/utf8.h"
 
+#include <fnmatch.h>
 #include <locale.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <wchar.h>
+
+#define PROGRAM "@(consens|etcdctl)"
 
 enum { DEFAULT_COLUMNS = 80, DEFAULT_ROWS = 24 };
 
@@ -118,11 +121,24 @@ struct cs_view terminal_fit(struct cs_view text, size_t columns)
 
 /* ---- wrapping ---- */
 
-/* The bytes up to the next space outside quotes. An apostrophe within a word opens none. */
+/* True if an unquoted command goes on after this space: with its name, an option or a value. */
+static bool continues_command(const char *command, size_t space)
+{
+    char head[LOG_LINE_BYTES];
+    (void)snprintf(head, sizeof head, "%.*s", (int)space, command);
+    const char *next = command + space + 1;
+    return command[space] == ' ' &&
+           (fnmatch(PROGRAM "?( @(config|member|snapshot|token)|* --+([-a-z]))", head,
+                    FNM_EXTMATCH) == 0 ||
+            (fnmatch(PROGRAM " *[!.,:;]", head, FNM_EXTMATCH) == 0 &&
+             (next[0] == '-' || strspn(next, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1)));
+}
+
+/* The bytes up to the next space outside quotes and commands. A word may hold an apostrophe. */
 static size_t word_bytes(const char *word)
 {
     size_t at = 0;
-    for (; strchr(" \n", word[at]) == NULL; at++) {
+    for (; strchr(" \n", word[at]) == NULL || continues_command(word, at); at++) {
         if (word[at] == '"' || word[at] == '`' || (word[at] == '\'' && at == 0)) {
             const size_t end =
                 at + 1 + strcspn(word + at + 1, (char[]){word[at], '\n', 0});

@@ -37,8 +37,8 @@ size_t terminal_width(struct cs_view text);
 struct cs_view terminal_fit(struct cs_view text, size_t columns);
 
 /*
- * Turns spaces into newlines, so that lines fit. It splits no word, no text in quotes or backticks,
- * and no indented line, because commands must survive a paste. Such a part may exceed `columns`.
+ * Turns spaces into newlines, so that lines fit. It splits no word, no command, no quoted text,
+ * and no indented line, so that they survive a paste. Such a part may exceed `columns`.
  */
 void terminal_wrap(char *text, size_t columns);
 /* Like fprintf(), for prose, which a terminal gets wrapped. */

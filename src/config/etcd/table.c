@@ -214,7 +214,6 @@ const struct log_term AS_ETCD_GLOSSARY[] = {
     {"consens snapshot restore", "consens snapshot restore --data-dir DIR"},
     {"consens member rm", "etcdctl member remove"},
     {"consens member ls", "etcdctl member list"},
-    {"consens ls --sizes", "consens ls --sizes --from SNAPSHOT"},
     {0},
 };
 

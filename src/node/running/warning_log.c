@@ -59,7 +59,7 @@ void warning_log_update(struct warning_log *logged,
     struct cs_view rest = view_of_buffer(&list);
     for (const char *name, *text; warning_kinds_next(&rest, &name, &text);) {
         struct seen_warning *seen = note(logged, name, now_ms);
-        if (!seen->is_logged && now_ms > seen->first_ms && text[0] != '\0') {
+        if (!seen->is_logged && now_ms > seen->first_ms) {
             seen->is_logged = true;
             log_beginning(service, name, text);
         }

@@ -337,6 +337,8 @@ static void add_recovery_steps(const struct replica *replica,
                   "first start it once without it");
         return;
     }
+    advice_add_seats(replica, ". Check that the volume is mounted on ",
+                     survey->seats[EMPTY] | survey->seats[AWAITING], "", out);
     add_restore_step(survey, out);
     error_add(out, ". If the missing data is permanently lost, stop all nodes and run "
                    "`consens recover FILE --config CONFIG --node NAME`");

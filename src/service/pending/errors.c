@@ -56,7 +56,7 @@ void errors_add_no_quorum(const struct replica *replica, struct error *out)
         out, "writes and linearizable reads need a quorum of %u. %s", quorum,
         unreachable > 0
             ? "Start or reconnect the missing nodes; local reads (consistency=local) "
-              "still work. If their disks are permanently lost, see consens recover"
+              "still work. If their disks are permanently lost, see recovery.md"
             : "Local reads (consistency=local) still work");
 }
 

@@ -36,11 +36,13 @@ add_others(const struct overview *overview, const char *name, struct error *out)
     }
 }
 
-void findings_write_warnings(const struct overview *overview,
-                             struct cs_view warnings,
-                             const struct log_term *glossary,
-                             struct json *json)
+uint32_t findings_write_warnings(const struct overview *overview,
+                                 struct cs_view warnings,
+                                 const struct log_term *glossary,
+                                 struct json *json)
 {
+    const char *kinds = overview->reports[own_seat(overview)].warnings;
+    uint32_t count = 0;
     json_open_array(json, "warnings");
     for (const char *name, *text; warning_kinds_next(&warnings, &name, &text);) {
         struct error message;
@@ -50,12 +52,14 @@ void findings_write_warnings(const struct overview *overview,
                 error_add(&message, ". For %s, use %s", at->term, at->meaning);
             }
         }
-        if (text[0] != '\0') {
+        if (!warning_kinds_is_covered(kinds, view_of_text(name))) {
+            count++;
             add_others(overview, name, &message);
             json_put_text(json, NULL, message.text);
         }
     }
     json_close_array(json);
+    return count;
 }
 
 /* ---- the peers ---- */
@@ -76,12 +80,15 @@ static uint32_t find_explained(const struct overview *overview)
            (names_learners ? view->voters & ~view->voter_mask : 0);
 }
 
-/* Why a peer cannot serve; "" if it can, or if it lacks a quorum or a leader as this node does. */
+/* Why a peer cannot serve; "" if it can, has the same reason as this node, or lacks a link. */
 static const char *find_obstacle(const struct overview *overview, uint32_t seat)
 {
-    const char *obstacle =
-        mask_has(overview->unready, seat) ? overview_obstacle(overview, seat) : "";
-    return strcmp(obstacle, overview->reports[own_seat(overview)].obstacle) != 0
+    uint32_t leader = replica_view(overview->replica)->leader_seat;
+    bool is_cut = leader != NO_SEAT && (mask_has(overview->cuts[seat], leader) ||
+                                        mask_has(overview->cuts[leader], seat));
+    const char *own = overview->reports[own_seat(overview)].obstacle;
+    const char *obstacle = overview_obstacle(overview, seat);
+    return mask_has(overview->unready, seat) && !is_cut && strcmp(obstacle, own) != 0
                ? obstacle
                : "";
 }

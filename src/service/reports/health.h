@@ -21,10 +21,7 @@ bool health_add_delay(const struct replica *replica, struct error *out);
 
 /* ---- warnings.c ---- */
 
-/*
- * Appends the kind and the text of each warning, both with a NUL. A text is empty if another one
- * covers its cause. Returns the number of texts that are not.
- */
+/* Appends the kind and the text of each warning, both with a NUL. Returns their number. */
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
                           const struct security_stats *stats,

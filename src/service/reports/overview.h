@@ -46,11 +46,11 @@ overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t o
 
 /* ---- findings.c ---- */
 
-/* The field `warnings`. `glossary` translates the terms that this node lacks; it may be NULL. */
-void findings_write_warnings(const struct overview *overview,
-                             struct cs_view warnings,
-                             const struct log_term *glossary,
-                             struct json *json);
+/* Writes `warnings`, and returns their number. `glossary` translates their terms, unless NULL. */
+uint32_t findings_write_warnings(const struct overview *overview,
+                                 struct cs_view warnings,
+                                 const struct log_term *glossary,
+                                 struct json *json);
 void findings_write(const struct overview *overview, struct json *json);
 /* The problems of a member that this node's own warnings do not name (warning_kinds.h). */
 struct error findings_describe_problems(const struct overview *overview, uint32_t seat);

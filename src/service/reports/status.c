@@ -169,9 +169,9 @@ static void write_assessment(const struct status_facts *facts, struct json *json
     const struct overview *overview = facts->overview;
     struct error summary = {0};
     struct error recovery = {0};
-    findings_write_warnings(overview, facts->warnings, facts->settings->glossary, json);
-    json_put_text(json, "health",
-                  summary_write(overview, facts->warning_count, &summary));
+    uint32_t count = findings_write_warnings(overview, facts->warnings,
+                                             facts->settings->glossary, json);
+    json_put_text(json, "health", summary_write(overview, count, &summary));
     json_put_text(json, "summary", summary.text);
     findings_write(overview, json);
     json_put_u64_or_null(json, "backup_age_ms", overview->knows_backup,
@@ -308,8 +308,8 @@ static void write_health(const struct status_facts *facts, struct cs_buffer *out
     metric_write_gauge(out, "consens_ready",
                        "1 if this node can serve writes and linearizable reads.",
                        health_is_ready(facts->replica));
-    metric_write_gauge(out, "consens_warnings", "Number of warnings in /-/status.",
-                       facts->warning_count);
+    metric_write_gauge(out, "consens_warnings",
+                       "Number of kinds of warnings on this node.", facts->warning_count);
     metric_write_gauge(out, "consens_failures_tolerated",
                        "Number of additional voters that can fail before writes stop.",
                        facts->overview->tolerated);

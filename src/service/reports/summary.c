@@ -171,6 +171,8 @@ summary_write(const struct overview *overview, uint32_t warning_count, struct er
     error_add(out, "%s", remarks.text);
     if (is_full) {
         error_add(out, "; %s rejects new values for lack of space", own);
+    } else if (replica_lacks_room(replica)) {
+        error_add(out, "; the store is out of space");
     } else if (!has_faults && warning_count > 0) {
         error_add(out, "; %u %s attention", warning_count,
                   warning_count == 1 ? "warning needs" : "warnings need");

@@ -48,6 +48,16 @@ static const struct {
     {"vanished", "lost a file of the data directory"},
 };
 
+static const struct {
+    const char *effect;
+    const char *cause;
+} CAUSES[] = {
+    {"learners", "advice"},
+    {"quota", "nospace"},
+    {"small_volume", "disk_full"},
+    {"snapshots", "disk_full"},
+};
+
 bool warning_kinds_next(struct cs_view *rest,
                         const char **out_kind,
                         const char **out_text)
@@ -87,15 +97,29 @@ const char *warning_kinds_problem(struct cs_view kind)
                                                    : "a warning of a newer release";
 }
 
+bool warning_kinds_is_covered(const char *kinds, struct cs_view kind)
+{
+    for (size_t i = 0; i < sizeof CAUSES / sizeof *CAUSES; i++) {
+        if (view_is_text(kind, CAUSES[i].effect)) {
+            return warning_kinds_has(kinds, view_of_text(CAUSES[i].cause));
+        }
+    }
+    return false;
+}
+
 struct error warning_kinds_describe(const char *kinds, const char *stated)
 {
     struct error text = {0};
+    const char *last = "";
     struct cs_view rest = view_of_text(kinds);
     for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
         const char *problem = warning_kinds_problem(kind);
-        if (problem != NULL && !warning_kinds_has(stated, kind)) {
-            error_add(&text, "%s%s", text.text[0] != '\0' ? " and " : "", problem);
+        if (problem != NULL && !warning_kinds_has(stated, kind) &&
+            !warning_kinds_is_covered(kinds, kind)) {
+            error_add(&text, "%s%s", text.text[0] != '\0' ? ", " : "", last);
+            last = problem;
         }
     }
+    error_add(&text, "%s%s", text.text[0] != '\0' ? " and " : "", last);
     return text;
 }

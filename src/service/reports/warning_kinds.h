@@ -24,7 +24,10 @@ bool warning_kinds_has(const char *kinds, struct cs_view kind);
  */
 const char *warning_kinds_problem(struct cs_view kind);
 
-/* The problems of `kinds` that `stated` lacks, joined by "and"; "" if there are none. */
+/* True if another of `kinds` has the same cause, and says more. The status then shows only that. */
+bool warning_kinds_is_covered(const char *kinds, struct cs_view kind);
+
+/* The problems of `kinds` that `stated` lacks, as a list in words; "" if there are none. */
 struct error warning_kinds_describe(const char *kinds, const char *stated);
 
 #endif

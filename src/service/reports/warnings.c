@@ -263,41 +263,26 @@ static void warn_of_settings(const struct service_settings *settings, struct lis
     }
 }
 
+/* Appends how full the store is, and the remedy. */
 static void add_quota(const struct replica *replica, struct error *out)
 {
     const struct state_limit limit = replica_state_limit(replica);
-    if (errors_add_etcd_quota(replica, out)) {
-        return;
+    error_add(out, "%s", limit.bytes_max != UINT64_MAX ? ": " : "");
+    if (limit.bytes_max != UINT64_MAX && !errors_add_etcd_quota(replica, out)) {
+        error_add(
+            out,
+            "the data takes %.1f of the %.1f MiB for which %s has %s. At that quota, "
+            "writes that add data fail with 507. Delete keys, or %s there and on each "
+            "node with the same limit",
+            (double)kv_bytes(replica_state(replica)) / MEBIBYTE,
+            (double)limit.bytes_max / MEBIBYTE, replica_name(replica, limit.seat),
+            limit.is_for_disk ? "disk space" : "memory",
+            limit.is_for_disk ? "enlarge the volume" : "raise server/limits/memory");
     }
-    error_add(out,
-              "the data takes %.1f of the %.1f MiB for which %s has %s. At that quota, "
-              "writes that add data fail with 507. Delete keys, or %s there and on each "
-              "node with the same limit",
-              (double)kv_bytes(replica_state(replica)) / MEBIBYTE,
-              (double)limit.bytes_max / MEBIBYTE, replica_name(replica, limit.seat),
-              limit.is_for_disk ? "disk space" : "memory",
-              limit.is_for_disk ? "enlarge the volume" : "raise server/limits/memory");
-}
-
-/* The two kinds have one cause, so with both, `quota` is listed without a text. */
-static void warn_of_quota(const struct replica *replica, struct list *list)
-{
-    uint64_t bytes_max = replica_state_limit(replica).bytes_max;
-    bool is_near =
-        kv_bytes(replica_state(replica)) >= bytes_max - bytes_max / GROWTH_WARNING_PART;
-    bool is_out = replica_lacks_room(replica);
-    if (is_near && is_out) {
-        buffer_append(list->texts, "quota\0", sizeof "quota\0");
-    }
-    if (is_near || is_out) {
-        error_add(&list->next, "the store is %s",
-                  is_out ? "out of space (alarm NOSPACE)" : "nearly full");
-        if (bytes_max != UINT64_MAX) {
-            error_add(&list->next, ": ");
-            add_quota(replica, &list->next);
-        }
-        error_add(&list->next, ". `consens ls --sizes` shows the largest prefixes");
-        warn(list, is_out ? "nospace" : "quota", list->next.text);
+    // That command needs the ZeroMQ port, which a node that starts as etcd may lack.
+    if (replica_card(replica, replica_settings_of(replica)->core.seat)->client[0] !=
+        '\0') {
+        error_add(out, ". `consens ls --sizes` shows the size of each prefix");
     }
 }
 
@@ -307,8 +292,8 @@ static void warn_of_space(const struct replica *replica, struct list *list)
     uint64_t bytes = kv_bytes(replica_state(replica));
     if (storage.space_error != NULL) {
         WARN(list, "disk_full",
-             "this node %s: %s. Writes resume automatically once this "
-             "is resolved. Do not delete files from the data directory",
+             "this node %s: %s. Free space or enlarge the volume, and writes "
+             "resume automatically. Do not delete files from the data directory",
              paxos_lacks_space(replica_core(replica))
                  ? "rejects new values"
                  : "sends its clients to other nodes once its log is full",
@@ -322,7 +307,17 @@ static void warn_of_space(const struct replica *replica, struct list *list)
              "retries automatically",
              storage.snapshot_error);
     }
-    warn_of_quota(replica, list);
+    uint64_t bytes_max = replica_state_limit(replica).bytes_max;
+    if (bytes >= bytes_max - bytes_max / GROWTH_WARNING_PART) {
+        error_add(&list->next, "the store is nearly full");
+        add_quota(replica, &list->next);
+        warn(list, "quota", list->next.text);
+    }
+    if (replica_lacks_room(replica)) {
+        error_add(&list->next, "the store is out of space (alarm NOSPACE)");
+        add_quota(replica, &list->next);
+        warn(list, "nospace", list->next.text);
+    }
     const struct replica_settings *own = replica_settings_of(replica);
     if (!mask_has(replica_view(replica)->voters, own->core.seat) &&
         own->state_bytes_max != 0 && bytes > own->state_bytes_max) {

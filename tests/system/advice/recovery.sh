@@ -27,12 +27,12 @@ value_of() { sees "$1" 'restart all nodes with CONSENS_RECOVER' && value=$(grep 
 case_by_a_backup() {
     lose_majority
     begin 0
-    sees 0 'see consens recover'
+    sees 0 'see recovery.md'
     begin 1
     exits 1 'If a majority of the disks are lost, run consens recover FILE on each node'
     lose 1
     begin 1 2 --join
-    sees 0 'If the missing data is permanently lost' 'on n0 and on any other node with data'
+    sees 0 'Check that the volume is mounted on n1, n2. If the missing data is permanently lost' 'on n0 and on any other node with data'
     recover_all
     move_aside 0 1 2
     follow_reports 3

@@ -37,7 +37,7 @@ is '... and then has no remark' 1 "$(wc -l <out)"
 gives 0 "$file was not read" consens config show
 follows n3 config
 is 'the remark is not in the result' 'environment: ok, 1 node' "$(consens config check 2>out)"
-gives 4 'the default endpoint' consens get k --timeout 50ms
+gives 4 'that default endpoint' consens get k --timeout 50ms
 
 # ---- options first, and endpoints without a scheme
 node=localhost:${ports[0]}

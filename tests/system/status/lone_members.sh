@@ -57,7 +57,7 @@ is 'the merged cluster and the backup have all writes' 'of-m0 of-m1' \
 
 head -c 92000 /dev/zero | tr '\0' x | ctl 0 put large >/dev/null
 for i in 0 1; do soon "near the quota, m$i names the flag" warns $i 'that --quota-backend-bytes allows'; done
-soon 'and a command that works without a native port' warns 0 'use consens ls --sizes --from'
+is 'and no command that needs a ZeroMQ port' '' "$(status 0 | grep 'consens ls')"
 
 remove_second() { ctl 0 member remove "$(ctl 0 member list | awk -F', ' '$3 == "m1" { print $1 }')" >/dev/null; }
 soon 'a member is removed' remove_second
