@@ -25,6 +25,7 @@ struct etcd_member {
 
 struct etcd_members {
     uint32_t count;
+    bool lacks_names; // a member may have run, but its name is in none of the files
     struct etcd_member items[ETCD_MEMBERS_MAX]; // by id
 };
 
