@@ -158,12 +158,13 @@ static const char *const HALTS[] = {
 [PAXOS_HALT_NONE] =
     "the node has not halted",
 [PAXOS_HALT_WIPED] =
-    "the data directory of {node} ({directory}) is empty, but {peer} belongs to a "
-    "cluster that exists already. Check that the disk is mounted and the path is "
-    "correct. If the data is lost, or the node is new, start {node} with {flag} to "
-    "copy it from the other nodes. Never put a backup there. The other nodes continue "
-    "without {node} as long as they have a quorum. If a majority of the disks are "
-    "lost, run consens recover FILE on each node that still has its data",
+    "the data directory of {node} ({directory}) is empty, but {peer} reports that the "
+    "cluster exists already. Check that the disk is mounted and the path is correct. "
+    "If the data is lost, or the node is new, start {node} with {flag} to copy it from "
+    "the other nodes; the directory can stay as it is. Never put a backup there. The "
+    "other nodes continue without {node} as long as they have a quorum. If a majority "
+    "of the disks are lost, run consens recover FILE on each node that still has its "
+    "data, to save that as a backup",
 [PAXOS_HALT_LOST] =
     "slots {lost} of the log are damaged in the data directory of {node} "
     "({directory}), and no other node has a copy of them. Acknowledged writes may be "

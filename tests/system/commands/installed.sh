@@ -71,14 +71,15 @@ SUDO_COMMAND='/usr/bin/su consens' gives 2 '["`]consens member ls' consens statu
 gives 2 'member ls .* --token-file FILE' consens status --node n9 --endpoints "$node" --token-file <(cat "o p's")
 gives 2 'member ls .* --token-file FILE' consens status --node n9 --endpoints "$node" --token-file /dev/stdin <"o p's"
 CONSENS_TOKEN=$root_token gives 2 "\"consens whoami --endpoints $node\"" consens token rm "$root_token" --endpoints "$node"
-kill_nine 2
+kill_nine 1
+start 1 --durability none
 relays() { on_terminal sudo consens status --all --config $file >out && grep -q 'sudo consens status --node n2' out; }
 until_true 30 relays
 follows 'node: n2' status
-# A node advises no removal during an election.
-removal_advice() { sudo consens status "$@" --config $file | grep 'member rm'; }
-like 'advice in a pipe names the cluster too' "sudo consens member rm --config $file. removes" "$(until_true 30 removal_advice)"
-like 'JSON has the words of the node' '.consens member rm. removes' "$(until_true 30 removal_advice --json)"
+advice() { sudo consens status "$@" --config $file | grep 'For details'; }
+like 'advice in a pipe names the cluster too' "run .sudo consens status --node n2 --config $file.$" "$(until_true 30 advice)"
+like 'JSON has the words of the node' 'run .consens status --node n2."' "$(until_true 30 advice --json)"
+kill_nine 2
 gives 0 'sudo consens snapshot restore' on_terminal sudo consens recover rescued --config consens.cfg --node n3
 follows 'cluster of one' 'recover --force'
 

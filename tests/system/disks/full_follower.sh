@@ -97,7 +97,7 @@ is "so does libconsens" "0 again" "$? $(get_until 1 moved)"
 wait $waiter $watch
 like "the wait for a lock ends" "use another node" "$(cat "$work/waiter")"
 like "the watch ends" "no leader can be reached" "$(cat "$work/watch")"
-like "the status names the disk" "has a full or stuck disk and cannot serve" "$(field 0 summary)"
+like "the status names the disk" "has a full disk and cannot serve" "$(field 0 summary)"
 
 rm "$work/volume/other"
 until_true 30 is_ready 0

@@ -233,7 +233,7 @@ serves "with its data" paid
 follow 3 '\Aconsens leader'
 is "leadership is handed over" "0 leader" "$? $(field 3 role)"
 like "the members are listed" 'n3 .*leader' "$(on 2 "$(block '\Aconsens member ls')")"
-like "the status sums up the cluster" '^summary' "$(on 2 "$(block '\Aconsens status .*\n\z')")"
+like "the status sums up the cluster" '^summary' "$(on 2 'consens status')"
 like "also before the log is read" '^summary' "$(on 2 "$(block 'journalctl.*-n 50')" | head -n 100)"
 like "the release is shown" '^consens [0-9]' "$(on 2 'consens version')"
 like "the settings are shown" 'data = "./consens-data"' "$(on 2 'unset CONSENS_CONFIG; consens config show' 2>&1)"

@@ -116,8 +116,8 @@ pass_hours 19 32
 # ---- the morning, under a steady load on other keys
 for i in {1..1000}; do admin put "load/$((i % 10))" "$(yaml "$i")"; sleep 0.2; done &>/dev/null &
 helpers+=($!)
-enter() { # COMMAND: on a terminal, whose content is then in $screen
-    screen=$(timed timeout 120 script -qec "$1" /dev/null </dev/null)
+enter() { # COMMAND: on a terminal that wraps no message, whose content is then in $screen
+    screen=$(timed timeout 120 script -qec "stty cols 500; $1" /dev/null </dev/null)
     is "$1" 0 $?
     screen=${screen//$'\r'/}
     [ -z "${SHOW:-}" ] || echo "$screen"
