@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { screenshot, test, until } from './rig.mjs';
 
-const START = 'Start any node that is down; otherwise check its log and the network';
+const START = 'Start any node that is down; otherwise check its log and the network.';
 
 /** The headline, the notices and each node's state. */
 const read = (page) => page.evaluate(() => {
@@ -31,7 +31,7 @@ test('an outage blames only the nodes that are down', async (rig) => {
     await reads(page, 'lost-majority', 'n2 has no quorum and cannot serve: n1 and n3 are unreachable.',
         '2 of 3 nodes cannot be reached from n2 (no response from n1, n3); writes and linearizable reads need a '
         + 'quorum of 2. Start or reconnect the missing nodes; local reads (consistency=local) still work. If their '
-        + 'disks are permanently lost, see recovery.md', 'Unknown', 'Cannot serve', 'Unknown');
+        + 'disks are permanently lost, see recovery.md.', 'Unknown', 'Cannot serve', 'Unknown');
 
     n1.start();
     n3.start();
@@ -56,9 +56,9 @@ test('a nearly full store is one warning, and no fault of a node', async (rig) =
     for (let i = 0; i < 29; i++) await n2.must('PUT', `/large/${i}`, { body: Buffer.alloc(1 << 20) });
     await reads(await rig.open(n2), 'nearly-full',
         'All 3 nodes are up, and the cluster can lose 1; 1 warning needs attention.',
-        'the store is nearly full: the data takes 29.0 of the 32.0 MiB for which n2 has memory. At that quota, writes '
+        'The store is nearly full: the data takes 29.0 of the 32.0 MiB for which n2 has memory. At that quota, writes '
         + 'that add data fail with 507. Delete keys, or raise server/limits/memory there and on each node with the '
-        + 'same limit. `consens ls --sizes` shows the size of each prefix', 'Up', 'Up', 'Up');
+        + 'same limit. `consens ls --sizes` shows the size of each prefix.', 'Up', 'Up', 'Up');
 });
 
 test('the same warning on all nodes is one message', async (rig) => {
@@ -66,6 +66,6 @@ test('the same warning on all nodes is one message', async (rig) => {
     const problem = 'a log that is not synced on each write';
     await reads(await rig.open(n2), 'same-warning',
         'All 3 nodes are up, and the cluster can lose 1; 1 warning needs attention.',
-        `durability is not sync: a power failure can lose acknowledged writes. n1 and n3 also have ${problem}`,
+        `Durability is not sync: a power failure can lose acknowledged writes. n1 and n3 also have ${problem}.`,
         ...Array(3).fill(`Has ${problem}`));
 });
