@@ -1,12 +1,12 @@
 /*
- * etcd_wal: a segment of etcd's WAL, as a takeover reads it beside the sample database.
+ * etcd_wal: a segment of etcd's WAL, read beside the sample database and a .snap file.
  *
  *   - A refusal has a cause.
  *   - The kept entries ascend, and the members are distinct and have URLs.
  *   - Before the edits, a put at its end is refused or kept.
  *
  *   input  a count of edits, each an offset (2 bytes) and a byte; then records, each a type, a size
- *          (1 byte) and data
+ *          (1 byte) and data. Records of the type STORE are the v2 store of the .snap file instead.
  */
 #include "fuzz/input.h"
 
@@ -16,9 +16,10 @@
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 
-enum { APPLIED = 10, EDITS_MAX = 4 };
+enum { APPLIED = 10, EDITS_MAX = 4, STORE = RAFT_FILE_SNAPSHOT + 1 };
 
 static struct bolt bolt;
+static struct cs_buffer store;
 
 static void open_sample(void)
 {
@@ -51,7 +52,15 @@ static uint64_t check_log(const struct raft_log *log)
     for (size_t i = 1; i < raft_log_count(log); i++) {
         CHECK(raft_log_entry(log, i - 1).index < raft_log_entry(log, i).index);
     }
-    bool has_members = etcd_members_read(&bolt, log, &members, &why);
+    struct cs_buffer file = {0};
+    (void)etcd_members_unpack_snap(view_of_buffer(&store));
+    raft_file_encode_snap(&file, 1, "1=1", view_of_buffer(&store));
+    struct etcd_snap snap = etcd_members_unpack_snap(view_of_buffer(&file));
+    CHECK(snap.store.bytes == store.bytes);
+    snap.members = view_of_buffer(&log->snapshot.members);
+    snap.index = store.bytes > 0 ? log->snapshot.index : 0;
+    bool has_members = etcd_members_read(&bolt, log, &snap, &members, &why);
+    buffer_fini(&file);
     CHECK(has_members || why.text[0] != '\0');
     for (uint32_t i = 0; has_members && i < members.count; i++) {
         CHECK(members.items[i].peer_urls[0] != '\0');
@@ -85,8 +94,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     }
     raft_file_begin(&file);
     while (input.left_bytes > 0) {
-        uint32_t type = input_take_below(&input, RAFT_FILE_SNAPSHOT + 2);
-        raft_file_add(&file, type, input_take(&input, input_take_byte(&input)));
+        uint32_t type = input_take_below(&input, STORE + 1);
+        struct cs_view record = input_take(&input, input_take_byte(&input));
+        if (type == STORE) {
+            buffer_append(&store, record.data, record.bytes);
+        } else {
+            raft_file_add(&file, type, record);
+        }
     }
     (void)scan(&file, &last);
     raft_file_print(&file, RAFT_FILE_ENTRY, "3=%llu 4{4{1='key' 2='%040d'}}",
@@ -98,5 +112,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     }
     (void)scan(&file, &last);
     buffer_fini(&file.bytes);
+    buffer_fini(&store);
     return 0;
 }

@@ -311,7 +311,7 @@ static void the_wal_says_who_is_a_member_and_the_database_gives_names(void **sta
     change(10, 3, 5, "\"peerURLs\":[\"x\"]");
     raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=50 3{1=9}"); // never committed
     assert_true(scan());
-    assert_true(etcd_members_read(&bolt, &wal, &members, &error));
+    assert_true(etcd_members_read(&bolt, &wal, &(struct etcd_snap){0}, &members, &error));
     error.text[0] = '\0';
     for (const struct etcd_member *at = members.items; at < members.items + members.count;
          at++) {

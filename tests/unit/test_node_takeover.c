@@ -134,7 +134,7 @@ static void an_unreadable_file_of_members_is_not_called_damaged(void **state)
     assert_int_equal(rmdir(path), 0);
     write_file(path, view_of_text("other"));
     assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
-    assert_non_null(strstr(error.text, "is damaged"));
+    assert_non_null(strstr(error.text, "or damaged"));
 }
 
 static void etcd_does_not_use_the_files_unnoticed(void **state)

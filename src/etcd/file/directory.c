@@ -25,7 +25,8 @@
     "Start etcd on it again. If etcd fails too, replace this member in etcd, or "        \
     "restore a snapshot with etcdutl snapshot restore, which loses later writes"
 
-enum { SNAP_BYTES_MAX = 1024 * 1024 * 1024 }; // it holds all keys of the v2 API
+// A .snap file has all keys of the v2 API. A larger one counts as damaged.
+enum { SNAP_BYTES_MAX = 1024 * 1024 * 1024 };
 
 struct path {
     char text[2 * ETCD_PATH_BYTES];
@@ -52,6 +53,11 @@ static int is_segment(const struct dirent *entry)
 static int is_received(const struct dirent *entry)
 {
     return fnmatch(NUMBER ".snap.db", entry->d_name, 0) == 0;
+}
+
+static int is_snap(const struct dirent *entry)
+{
+    return fnmatch(NUMBER "-" NUMBER ".snap", entry->d_name, 0) == 0;
 }
 
 static struct listing list(const char *path, int (*filter)(const struct dirent *))
@@ -271,47 +277,51 @@ static enum etcd_opening compare_indexes(struct etcd_directory *directory,
 
 /* ---- the members ---- */
 
-/* The WAL of etcd 3.4 only names the file that has a snapshot's members. */
-static enum etcd_opening read_snap(struct etcd_directory *directory,
+/*
+ * Loads the newest valid .snap file that the WAL continues, as etcd does. A file after the WAL's
+ * snapshot was left by a crash. `out_snap` stays zero if there is none.
+ */
+static enum etcd_opening load_snap(const struct etcd_directory *directory,
+                                   struct cs_buffer *out_content,
+                                   struct etcd_snap *out_snap,
                                    struct error *out_error)
 {
-    struct raft_snapshot *snapshot = &directory->log.snapshot;
-    if (snapshot->index == 0 || snapshot->members.bytes > 0) {
-        return ETCD_OPENED;
+    const struct raft_log *log = &directory->log;
+    struct listing files = list(directory->snap_path, is_snap);
+    enum etcd_opening result = ETCD_OPENED;
+    for (int i = files.count - 1; i >= 0 && result == ETCD_OPENED; i--) {
+        const struct path path = path_of(directory->snap_path, files.names[i]->d_name);
+        out_content->bytes = 0;
+        errno = files_load(path.text, O_NONBLOCK, SNAP_BYTES_MAX, out_content);
+        result = errno == 0 ? ETCD_OPENED : fail_to_read(path.text, out_error);
+        struct etcd_snap snap = etcd_members_unpack_snap(view_of_buffer(out_content));
+        if (snap.index > 0 && snap.index <= log->snapshot.index &&
+            (snap.index == log->snapshot.index || snap.index >= log->gap_index)) {
+            *out_snap = snap;
+            break;
+        }
     }
-    char name[FILES_NAME_BYTES];
-    (void)snprintf(name, sizeof name, "%016llx-%016llx.snap",
-                   (unsigned long long)snapshot->term,
-                   (unsigned long long)snapshot->index);
-    const struct path path = path_of(directory->snap_path, name);
-    struct cs_buffer content = {0};
-    int error = files_load(path.text, 0, SNAP_BYTES_MAX, &content);
-    struct cs_view members = etcd_members_of_snap(view_of_buffer(&content));
-    buffer_append(&snapshot->members, members.data, members.bytes);
-    buffer_fini(&content);
-    if (error != 0 && error != ENOENT) {
-        errno = error;
-        return fail_to_read(path.text, out_error);
-    }
-    if (members.bytes == 0) {
-        (void)error_set(out_error, "%s, which has etcd's members, is %s. " REPLACE_ADVICE,
-                        path.text, error == ENOENT ? "missing" : "damaged");
-        return ETCD_INCOMPLETE;
-    }
-    return ETCD_OPENED;
+    listing_fini(&files);
+    return result;
 }
 
-static enum etcd_opening read_members(struct etcd_directory *directory,
+static enum etcd_opening read_members(struct etcd_directory *etcd,
                                       struct error *out_error)
 {
+    struct cs_buffer content = {0};
+    struct etcd_snap snap = {0};
     struct error why;
-    if (etcd_members_read(&directory->bolt, &directory->log, &directory->members, &why)) {
-        return ETCD_OPENED;
+    enum etcd_opening result = load_snap(etcd, &content, &snap, out_error);
+    if (result == ETCD_OPENED &&
+        !etcd_members_read(&etcd->bolt, &etcd->log, &snap, &etcd->members, &why)) {
+        (void)error_set(
+            out_error,
+            "%s and its WAL do not show etcd's members: %.500s. " REPLACE_ADVICE,
+            etcd->snap_path, why.text);
+        result = ETCD_INCOMPLETE;
     }
-    (void)error_set(out_error,
-                    "%s and its WAL do not show etcd's members: %.500s. " REPLACE_ADVICE,
-                    directory->snap_path, why.text);
-    return ETCD_INCOMPLETE;
+    buffer_fini(&content);
+    return result;
 }
 
 /* ---- the whole ---- */
@@ -324,7 +334,6 @@ enum etcd_opening etcd_directory_open(struct etcd_directory *directory,
     enum etcd_opening result = open_database(directory, out_error);
     result = result == ETCD_OPENED ? scan_wal(directory, out_error) : result;
     result = result == ETCD_OPENED ? compare_indexes(directory, out_error) : result;
-    result = result == ETCD_OPENED ? read_snap(directory, out_error) : result;
     return result == ETCD_OPENED ? read_members(directory, out_error) : result;
 }
 

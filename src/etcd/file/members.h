@@ -1,9 +1,16 @@
 /*
  * members.h - the members of an etcd cluster, as one member's directory knows them.
  *
- * The newest snapshot and the WAL's changes after it say who is a member. The bucket `members`
- * (the id in hexadecimal -> JSON) only adds names and URLs: a restore by etcd 3.4 leaves the rows
- * of the former cluster in it, and writes none for the new one.
+ * The newest snapshot and the WAL's changes after it say who is a member. Names and URLs come from
+ * these sources, of which a later one overrides what it has:
+ *
+ *   1. The bucket `members` (the id in hexadecimal -> JSON). etcd 3.5.1 to 3.5.19 never update a
+ *      row, and a restore by 3.4 leaves the rows of the former cluster and writes none.
+ *   2. The WAL up to the .snap file. Only it has the names in a directory that was just restored.
+ *   3. The v2 store in the .snap file, from which etcd up to 3.5 loads its members. It is a tree
+ *      of {"Path": ..., "Value": JSON in a string, "Children": ...}. /0/members/ID/raftAttributes
+ *      has the peer URLs, and /0/members/ID/attributes the name and the client URLs.
+ *   4. The rest of the WAL.
  *
  * Thread: one at a time.
  */
@@ -29,12 +36,19 @@ struct etcd_members {
     struct etcd_member items[ETCD_MEMBERS_MAX]; // by id
 };
 
-/* The members in the contents of a file TERM-INDEX.snap, as in raft_snapshot. Empty: damaged. */
-struct cs_view etcd_members_of_snap(struct cs_view file);
+struct etcd_snap { // a file TERM-INDEX.snap; all zero: there is none
+    uint64_t index;
+    struct cs_view members; // as in raft_snapshot
+    struct cs_view store;
+};
 
-/* False, with a message: they cannot be determined. */
+/* Points into the file's contents. All zero: it is damaged. */
+struct etcd_snap etcd_members_unpack_snap(struct cs_view file);
+
+/* `snap` is not newer than the log's snapshot. False, with a message: they cannot be determined. */
 bool etcd_members_read(struct bolt *bolt,
                        const struct raft_log *log,
+                       const struct etcd_snap *snap,
                        struct etcd_members *out_members,
                        struct error *out_error);
 

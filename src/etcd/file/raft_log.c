@@ -106,7 +106,7 @@ static void note_missing(struct raft_log *log, uint64_t index)
  */
 static bool take_entry(struct raft_log *log, struct cs_view entry)
 {
-    enum { KIND = 1, TERM, INDEX, DATA, V2_PATH = 3 };
+    enum { KIND = 1, TERM, INDEX, DATA };
     uint64_t kind = message_get(entry, KIND).value;
     uint64_t index = message_get(entry, INDEX).value;
     struct cs_view data = message_get(entry, DATA).bytes;
@@ -119,20 +119,23 @@ static bool take_entry(struct raft_log *log, struct cs_view entry)
     if (index > known + 1) {
         note_missing(log, known + 1);
     }
+    log->gap_index = index > log->last_index + 1 ? index - 1 : log->gap_index;
     log->last_index = index;
     log->last_term = message_get(entry, TERM).value;
     log->has_run |= kind == KIND_REQUEST;
-    log->has_v2_keys |=
-        kind == KIND_REQUEST &&
-        view_begins_with(message_get(data, V2_PATH).bytes, view_of_text("/1/"));
-    if (data.bytes == 0 || (kind == KIND_REQUEST && index <= log->applied_index)) {
+    struct cs_view path = message_get(data, RAFT_REQUEST_V2_PATH).bytes;
+    log->has_v2_keys |= view_begins_with(path, view_of_text("/1/"));
+    bool is_change = kind == KIND_CHANGE ||
+                     view_begins_with(path, view_of_text(RAFT_V2_MEMBERS)) ||
+                     message_get(data, RAFT_REQUEST_ATTRIBUTES).has_bytes;
+    if (data.bytes == 0 || (!is_change && index <= log->applied_index)) {
         return true;
     }
     if (log->places.bytes + log->data.bytes + data.bytes > RAFT_LOG_KEPT_BYTES_MAX) {
         note_missing(log, index);
         return true;
     }
-    const struct place place = {index, log->data.bytes, data.bytes, kind == KIND_CHANGE};
+    const struct place place = {index, log->data.bytes, data.bytes, is_change};
     buffer_append(&log->places, &place, sizeof place);
     buffer_append(&log->data, data.data, data.bytes);
     return true;
@@ -175,6 +178,7 @@ static void commit_snapshot(struct raft_log *log)
         if (pending.term > log->last_term ||
             (pending.term == log->last_term && pending.index > log->last_index)) {
             drop_from(log, pending.index + 1);
+            log->gap_index = pending.index;
             log->last_index = pending.index;
             log->last_term = pending.term;
             log->has_run |= pending.term > 1;

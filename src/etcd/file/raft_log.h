@@ -14,6 +14,10 @@
  *   type 4     begins each segment, and repeats the CRC
  *   type 5     a snapshot: 1 index, 2 term, 3 its members (from etcd 3.5 on)
  *
+ * A member publishes its name and client URLs with a request at each start. Up to etcd 3.5 that is
+ * one of the v2 API: 3 the path /0/members/ID/attributes, 4 JSON. Later releases send the field
+ * 1301: 1 the id, 2 the attributes (1 the name, 2 each URL).
+ *
  * An invalid frame is a torn write, which was never acknowledged, only if it is in the last segment
  * and the file ends within it or has only zeros from one of its sectors on.
  *
@@ -33,9 +37,12 @@ enum {
     RAFT_LOG_RECORD_BYTES_MAX = 256 * 1024 * 1024, // far above any request
 };
 
+enum { RAFT_REQUEST_V2_PATH = 3, RAFT_REQUEST_V2_VALUE, RAFT_REQUEST_ATTRIBUTES = 1301 };
+#define RAFT_V2_MEMBERS "/0/members/"
+
 struct raft_entry {
     uint64_t index;
-    bool is_change; // of members
+    bool is_change; // of members, or of the attributes that one has published
     struct cs_view data;
 };
 
@@ -54,6 +61,7 @@ struct raft_log {           // starts zeroed, but for the first field
     uint64_t last_term;
     uint64_t current_term;
     uint64_t commit_index;
+    uint64_t gap_index;            // the segments have every entry after this one
     uint64_t missing_index;        // one after applied_index that is not kept; or 0
     struct raft_snapshot snapshot; // the newest one that is committed
     struct raft_snapshot pending;  // a newer one

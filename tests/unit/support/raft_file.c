@@ -72,6 +72,21 @@ void raft_file_begin(struct raft_file *file)
     raft_file_print(file, RAFT_FILE_IDS, "1=1 2=77");
 }
 
+void raft_file_encode_snap(struct cs_buffer *out,
+                           unsigned index,
+                           const char *members,
+                           struct cs_view store)
+{
+    char metadata[256];
+    struct cs_buffer snapshot = {0};
+    (void)snprintf(metadata, sizeof metadata, "2{1{%s} 2=%u 3=1}", members, index);
+    protobuf_put_bytes(&snapshot, 1, store);
+    raft_file_encode(&snapshot, metadata);
+    protobuf_put_number(out, 1, raft_log_crc(0, view_of_buffer(&snapshot)));
+    protobuf_put_bytes(out, 2, view_of_buffer(&snapshot));
+    buffer_fini(&snapshot);
+}
+
 bool raft_file_scan(const struct raft_file *file, struct raft_log *log, bool is_last)
 {
     FILE *stream = fmemopen(file->bytes.data, file->bytes.bytes, "r");

@@ -32,6 +32,12 @@ void raft_file_add(struct raft_file *file, uint64_t type, struct cs_view data);
 void raft_file_print(struct raft_file *file, uint64_t type, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Appends a .snap file. `members` is a text for raft_file_encode(). */
+void raft_file_encode_snap(struct cs_buffer *out,
+                           unsigned index,
+                           const char *members,
+                           struct cs_view store);
+
 bool raft_file_scan(const struct raft_file *file, struct raft_log *log, bool is_last);
 
 #endif
