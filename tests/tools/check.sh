@@ -126,6 +126,7 @@ tier_check_release() {
     step takeover-crashes counts env FAULTS=all PARTS='crash renames full' bash tests/system/swap/takeover_crashes.sh
     step takeover-failures counts env FAULTS=all PARTS='broken three' bash tests/system/swap/takeover_crashes.sh
     step takeover-fetches counts env FAULTS=all PARTS='lagging left' bash tests/system/swap/takeover_crashes.sh
+    step swap-history counts env CELLS='*' bash tests/system/swap/history.sh
     step swap-advice counts env PARTS=all bash tests/system/swap/advice.sh
     step swap counts env SEED=0 TRIALS=100 bash tests/system/swap/live.sh
     # shellcheck disable=SC2016 # the step fetches that etcd
