@@ -395,6 +395,23 @@ static void renewals_overlap_and_keep_their_order(void **state)
     etcd_rig_expect(call, "*r1 ID:9 | ok");
 }
 
+/* Or a client would see its lease alive at a revision at which its keys are gone (N6). */
+static void a_renewal_has_no_revision_after_the_end_of_its_lease(void **state)
+{
+    (void)state;
+    ASK("/lease/grant", "'ID':7,'TTL':60", "r1 ID:7 TTL:60");
+    ASK("/kv/put", "'key':<a>,'lease':7", "r2");
+    struct etcd_rig_call *call = etcd_rig_open("/lease/keepalive");
+    etcd_rig_send(call, "{'ID':7}");
+    etcd_rig_run(1);
+    call->is_stalled = true;
+    ASK("/lease/revoke", "'ID':7", "r3");
+    etcd_rig_send(call, "{'ID':7}");
+    etcd_rig_run(20);
+    call->is_stalled = false;
+    etcd_rig_expect(call, "r2 ID:7 TTL:60 | r3 ID:7");
+}
+
 static void members_have_the_ids_that_status_and_move_leader_use(void **state)
 {
     (void)state;
@@ -465,6 +482,7 @@ int main(void)
         ETCD_TEST(a_full_disk_stops_leases_and_keeps_their_streams),
         ETCD_TEST(a_lease_holds_its_keys_and_takes_no_revision),
         ETCD_TEST(renewals_overlap_and_keep_their_order),
+        ETCD_TEST(a_renewal_has_no_revision_after_the_end_of_its_lease),
         ETCD_TEST(members_have_the_ids_that_status_and_move_leader_use),
         ETCD_TEST(members_are_promoted_and_removed_by_id),
     };

@@ -137,6 +137,14 @@ static void expect_as_in_one_page(const char *fields)
     etcd_rig_close(call);
 }
 
+/* The rig checks each message of the stream. */
+static void expect_stream(const char *fields)
+{
+    char request[512];
+    (void)snprintf(request, sizeof request, "{" ALL "%s}", fields);
+    etcd_rig_ask(STREAM, request, "*range_response{r10 *count:[0-9]}");
+}
+
 static void a_large_range_has_the_keys_of_a_small_one(void **state)
 {
     (void)state;
@@ -153,18 +161,26 @@ static void a_large_range_has_the_keys_of_a_small_one(void **state)
         (void)snprintf(fields, sizeof fields, "%s%s,'limit':%d", ORDERS[i % 5],
                        FILTERS[i / 5 % 4], LIMITS[i / 20]);
         expect_as_in_one_page(fields);
+        expect_stream(fields);
     }
 }
 
-static void a_stream_has_its_header_and_count_in_the_last_piece(void **state)
+/* kube-apiserver stops reading at its limit (N6). */
+static void a_stream_has_its_header_beside_the_last_pairs(void **state)
 {
     (void)state;
     fill();
     etcd_rig_ask(STREAM, "{" ALL ",'limit':5}",
-                 "range_response{kvs:a=a*} | range_response{*kvs:e=e*@6/6/1} | "
-                 "range_response{r10 more count:9}");
+                 "range_response{kvs:a=a*} | "
+                 "range_response{r10 *kvs:e=e*@6/6/1 more count:9}");
     etcd_rig_ask(STREAM, "{" ALL ",'sort_order':'DESCEND'}",
-                 "range_response{kvs:z*{kvs:a=a*} | range_response{r10 count:9}");
+                 "range_response{kvs:z*} | range_response{r10 *kvs:a=a*/1 count:9}");
+    etcd_rig_ask(STREAM, "{" ALL ",'revision':9,'serializable':true}",
+                 "range_response{kvs:a*} | range_response{r10 *kvs:h=h*/1 count:8}");
+    etcd_rig_ask(STREAM, "{" ALL ",'min_mod_revision':11}",
+                 "range_response{r10 count:9}");
+    etcd_rig_ask(STREAM, "{" ALL ",'count_only':true}", "range_response{r10 count:9}");
+    etcd_rig_ask(STREAM, "{'key':<y>}", "range_response{r10}");
     etcd_rig_ask(STREAM, "{'key':<z>}", "range_response{r10 kvs:z=old@10/10/1 count:1}");
     etcd_rig_ask(STREAM, "{'key':<z>,'revision':11}", "error 11: *future revision");
 }
@@ -457,7 +473,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RANGES_TEST(a_large_range_has_the_keys_of_a_small_one),
-        RANGES_TEST(a_stream_has_its_header_and_count_in_the_last_piece),
+        RANGES_TEST(a_stream_has_its_header_beside_the_last_pairs),
         RANGES_TEST(a_txn_keeps_only_its_first_ranges),
         RANGES_TEST(all_pages_show_the_revision_of_the_header),
         RANGES_TEST(an_unread_range_holds_its_revision_and_no_values),

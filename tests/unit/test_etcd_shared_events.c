@@ -217,6 +217,64 @@ static void no_revision_joins_the_last_part_of_a_large_one(void **state)
     etcd_rig_expect(other, "r8 events*b1*b6* | r9 events{kv:c=@9/9/1}");
 }
 
+#define IN_FRAGMENTS  RANGE ",'prev_kv':true,'fragment':true"
+#define DROP(key)     "events{type:1 kv:" key "=@0/7/0 prev_kv:" key "=v*/1}"
+#define FRAGMENT(key) "r7 fragment " DROP(key) " | "
+
+static void fragments_begin_one_byte_above_the_size_of_a_request(void **state)
+{
+    (void)state;
+    enum { EVENT_BYTES = 33 }; // beside the value
+    struct etcd_rig_call *call = watch(IN_FRAGMENTS ",'filters':['NOPUT']");
+    for (int excess = -1; excess <= 1; excess++) {
+        int bytes = LIMIT_ETCD_REQUEST_BYTES - LARGE_BYTES - 2 * EVENT_BYTES + excess;
+        put("b1", LARGE_BYTES);
+        put("b2", (size_t)bytes);
+        erase("b", "c");
+        etcd_rig_expect(call, excess < 0    ? "r4 events{*b1*} events{*b2*}"
+                              : excess == 0 ? "r7 events{*b1*} events{*b2*}"
+                                            : "r10 fragment *b1*} | r10 events{*b2*}");
+    }
+}
+
+/* The engine sends this revision in two parts, and only the second has the put (N6). */
+static void the_last_fragment_has_an_event_whatever_the_filters_leave(void **state)
+{
+    (void)state;
+    static const char *const KEYS[] = {"b1", "b2", "b3", "b4", "c"};
+    for (size_t i = 0; i < 5; i++) {
+        put(KEYS[i], LARGE_BYTES);
+    }
+    struct etcd_rig_call *all = watch(IN_FRAGMENTS);
+    struct etcd_rig_call *deletions = watch(IN_FRAGMENTS ",'filters':['NOPUT']");
+    struct etcd_rig_call *puts = watch(IN_FRAGMENTS ",'filters':['NODELETE']");
+    ASK("/kv/txn", "'success':[{'request_delete_range':{'key':<b>,'range_end':<c>}},"
+                   "{'request_put':{'key':<c>}}]");
+    etcd_rig_expect(all, FRAGMENT("b1") FRAGMENT("b2") FRAGMENT("b3")
+                             FRAGMENT("b4") "r7 events{kv:c=@6/7/2 *}");
+    etcd_rig_expect(deletions,
+                    FRAGMENT("b1") FRAGMENT("b2") FRAGMENT("b3") "r7 " DROP("b4"));
+    etcd_rig_expect(puts, "r7 events{kv:c=@6/7/2 *}");
+}
+
+static void a_watch_that_ends_between_fragments_says_so_first(void **state)
+{
+    (void)state;
+    for (char key[] = "ba"; key[1] <= 'z'; key[1]++) {
+        put(key, LARGE_BYTES);
+    }
+    struct etcd_rig_call *call = watch(IN_FRAGMENTS);
+    etcd_rig_send(etcd_rig_open("/kv/deleterange"), "{'key':<b>,'range_end':<c>}");
+    etcd_rig_expect(call, "r28 fragment *");
+    etcd_rig_send(call, "{'create_request':{'key':<d>,'range_end':<a>}}");
+    for (int ms = 0; etcd_call_is_busy(call->call); ms++) {
+        assert_true(ms < 1000);
+        etcd_rig_run(1);
+    }
+    etcd_rig_send(call, "{'cancel_request':{'watch_id':0}}");
+    etcd_rig_expect(call, "*r28 canceled | r28 watch_id:-1 created *");
+}
+
 static void ranges_that_join_to_the_same_bytes_are_not_mixed(void **state)
 {
     (void)state;
@@ -332,6 +390,9 @@ int main(void)
         ETCD_TEST(a_revision_that_does_not_fit_a_run_stays_whole),
         ETCD_TEST(large_revisions_do_not_share_a_response),
         ETCD_TEST(no_revision_joins_the_last_part_of_a_large_one),
+        ETCD_TEST(fragments_begin_one_byte_above_the_size_of_a_request),
+        ETCD_TEST(the_last_fragment_has_an_event_whatever_the_filters_leave),
+        ETCD_TEST(a_watch_that_ends_between_fragments_says_so_first),
         ETCD_TEST(ranges_that_join_to_the_same_bytes_are_not_mixed),
         ETCD_TEST(a_key_and_a_prefix_are_not_mixed),
         ETCD_TEST(a_resync_gets_no_change_ahead_of_its_scan),

@@ -70,6 +70,10 @@ send_rows(struct etcd_call *call, struct range_sender *sender, size_t first, siz
     Pb__RangeResponse pairs = PB__RANGE_RESPONSE__INIT;
     bool is_first = sender->sent_count == 0;
     uint64_t bytes = 0;
+    // Clients stop reading at their limit, so the last pairs come with the header (N6).
+    if (sender->last_piece != NULL && sender->sent_count + count == range->late_count) {
+        pairs = *sender->last_piece;
+    }
     pairs.n_kvs = count;
     pairs.kvs = arena_reserve(&sender->values, count * sizeof(Pb__KeyValue *));
     for (size_t i = 0; i < count; i++) {
@@ -238,7 +242,7 @@ static void begin_next_range(struct etcd_call *call, struct range_sender *sender
             return;
         }
     }
-    if (sender->last_piece != NULL) {
+    if (sender->last_piece != NULL && sender->sent_count == 0) { // it is the only one
         send_piece(call, sender->last_piece);
     }
     send_frame(call, sender, sender->frame.bytes);

@@ -273,8 +273,8 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
     if (watch->events.may_fragment || stream->fragmenting == watch ||
         bytes > WHOLE_BYTES_MAX || bytes > memory_room(MEMORY_TRANSFERS) / WHOLE_SHARE) {
         stream->fragmenting = watch;
-        stream->held_bytes -= bytes;
         (void)watch_events_send(&watch->events, call, watch->id, true);
+        stream->held_bytes -= bytes - watch->events.items.bytes;
     }
     hold(call);
 }
@@ -315,11 +315,14 @@ static const char *find_denial(const struct etcd_call *call,
 static void
 take_end(struct etcd_call *call, struct watch *watch, const struct response *response)
 {
-    const struct stream *stream = call->state;
+    struct stream *stream = call->state;
     enum cs_status status = response->result.status;
     const char *denial = find_denial(call, response);
     Pb__WatchResponse reply = watch_response_empty();
     reply.canceled = true;
+    if (stream->fragmenting == watch) { // its end precedes the waiting responses (N6)
+        stream->fragmenting = NULL;
+    }
     if (status == CS_OK) {
         respond(call, watch->id, (uint64_t)call->header.revision, reply);
     } else if (status == CS_CHANGES_LOST) {
@@ -343,7 +346,7 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
     } else {
         end_stream(call, response);
     }
-    if (stream->fragmenting == watch) {
+    if (stream->fragmenting == NULL) {
         end_fragments(call);
     }
     forget(call, watch);

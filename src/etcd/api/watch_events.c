@@ -76,7 +76,8 @@ struct reader {
     const struct watch_events *events;
     struct cs_view rest;
     size_t taken_count;
-    uint64_t revision; // of the last mark
+    uint64_t revision;   // of the last mark
+    struct cs_view item; // of the last event
 };
 
 /* Converts the next item that the filters leave. NULL: there is none. */
@@ -89,12 +90,14 @@ static Pb__Event *read_event(struct reader *reader, struct arena *arena)
             reader->rest =
                 view_of(reader->rest.data + MARK_BYTES, reader->rest.bytes - MARK_BYTES);
         }
+        const struct cs_view from = reader->rest;
         const struct response_item item = take_item(&reader->rest);
         reader->taken_count++;
         if (item.reason == REASON_WRITTEN ? !events->omits_puts
                                           : !events->omits_deletes) {
             struct event *event = arena_alloc(arena, sizeof *event);
             convert(&item, reader->revision, event);
+            reader->item = view_of(from.data, from.bytes - reader->rest.bytes);
             return &event->message;
         }
     }
@@ -171,7 +174,9 @@ uint64_t watch_events_send(struct watch_events *events,
                            int64_t id,
                            bool has_more)
 {
-    struct reader reader = {.events = events, .rest = view_of_buffer(&events->items)};
+    struct reader reader = {.events = events,
+                            .rest = view_of_buffer(&events->items),
+                            .revision = events->revision};
     Pb__Header header = call->header;
     // Not the node's revision: some clients resume after that of the header.
     header.revision = (int64_t)events->revision;
@@ -186,14 +191,21 @@ uint64_t watch_events_send(struct watch_events *events,
         struct arena arena = {0};
         is_due = read_events(&reader, splits, &arena, &reply);
         reply.fragment = is_due || has_more;
-        // The filters may leave nothing of the last part, but clients wait for it.
-        if (reply.n_events > 0 || (events->is_fragmented && !has_more)) {
+        // The last fragment needs an event (N6), and the filters may leave none of the next parts.
+        reply.n_events -= has_more && !is_due && reply.n_events > 0 ? 1 : 0;
+        if (reply.n_events > 0) {
             sends = true;
             call_send(call, &reply.base);
         }
         arena_fini(&arena);
     }
-    watch_events_fini(events);
+    struct cs_buffer kept = {0};
+    if (has_more && reader.item.bytes > 0) {
+        buffer_append(&kept, reader.item.data, reader.item.bytes);
+    }
+    buffer_fini(&events->items);
+    events->items = kept;
+    events->item_count = kept.bytes > 0 ? 1 : 0;
     events->is_fragmented = has_more && (sends || events->is_fragmented);
     return sends ? (uint64_t)header.revision : 0;
 }

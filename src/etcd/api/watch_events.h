@@ -31,8 +31,8 @@ static inline Pb__WatchResponse watch_response_empty(void)
 /* Adds a `changes` event. Returns the bytes by which `items` has grown. */
 size_t watch_events_add(struct watch_events *events, const struct response *response);
 /*
- * Sends and frees the events, in fragments if allowed. `has_more`: the last revision goes on.
- * Returns that revision, or 0 if the filters have left nothing to send.
+ * Sends and frees the events, in fragments if allowed. `has_more`: the last revision goes on, and
+ * its latest event stays in `items`. Returns that revision, or 0 if nothing was sent.
  */
 uint64_t watch_events_send(struct watch_events *events,
                            struct etcd_call *call,

@@ -9,6 +9,7 @@ import time
 
 from cluster import now
 from messages import ALL, item, prefix
+from stream_rules import WatchRules
 import grpc
 
 
@@ -24,10 +25,13 @@ class Stream:
         self.watchers, self.node, self.wanted = watchers, node, wanted
         self.records = {}
         self.fragments = collections.defaultdict(list)
+        self.rules = WatchRules()
 
     def take(self, response):
         """False: a watch was cancelled."""
         number = response.id
+        self.rules.check(number, response.header.revision, [event.kv.mod for event in response.events], response.created,
+                         response.canceled, response.fragment)
         if response.canceled:
             if response.compacted:
                 self.records[number]["got"].append(("compacted", response.compacted, now()))

@@ -6,6 +6,7 @@ import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
 
 from grpc_client import Channel
+from stream_rules import WatchRules
 
 TIMEOUT_S = 30
 
@@ -41,7 +42,11 @@ class Store:
         return outcome
 
     def read_watches(self, stream):
+        """A broken rule ends this thread, so the watches lack their events and endings."""
+        rules = WatchRules()
         for response in stream:
+            rules.check(response.watch_id, response.header.revision, [event.kv.mod_revision for event in response.events],
+                        response.created, response.canceled, False)
             with self.changed:
                 if response.created:
                     self.events[response.watch_id] = []
@@ -49,9 +54,7 @@ class Store:
                 elif response.canceled:
                     self.endings.setdefault(response.watch_id, response.compact_revision)
                 elif response.events:
-                    known = self.events[response.watch_id]
-                    is_split = known and known[-1].kv.mod_revision >= response.events[0].kv.mod_revision
-                    known += [*response.events, *response.events] if is_split else response.events  # then they differ
+                    self.events[response.watch_id] += response.events
                 self.changed.notify_all()
 
     def wait_until(self, holds):

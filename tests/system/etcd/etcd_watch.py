@@ -18,6 +18,7 @@ import grpc
 
 sys.path.append(f"{sys.path[0]}/../../support")
 from grpc_client import Channel
+from stream_rules import WatchRules
 
 PATIENCE_S = 60
 NONE = 2**64 - 1  # the watch id -1
@@ -47,7 +48,8 @@ class Node(Channel):
 class Stream:
     def __init__(self, node, timeout=3 * PATIENCE_S):
         self.requests = queue.Queue()
-        self.responses = node.stream("Watch/Watch", iter(self.requests.get, None), timeout=timeout)
+        self.call = node.stream("Watch/Watch", iter(self.requests.get, None), timeout=timeout)
+        self.responses = map(WatchRules().follow, self.call)
 
     def ask(self, *requests):
         for request in requests:
@@ -106,7 +108,7 @@ def test_requests(node):
         stream.requests.put(request)
     next(response for response in stream.responses if response[4])
     check("one with a watch goes on", node.put(b"a"), stream.events(1)[0][0])
-    stream.responses.cancel()
+    stream.call.cancel()
     stream = Stream(node)
     for request in ({1: {1: b"a"}}, {2: {1: 0}}, None):
         stream.requests.put(request)
@@ -129,7 +131,7 @@ def test_events(node):
     created = stream.ask({1: {1: b"zb1", 3: first}})[0]
     last = next(stream.responses)
     check("a compacted start", (1, 1, first + 1), (created[3], last[4], last[5]))
-    stream.responses.cancel()
+    stream.call.cancel()
 
 
 def test_equal_watchers(node):
@@ -162,7 +164,7 @@ def test_equal_watchers(node):
                 heads.add((watch_id, revision - found[-1]))
                 seen += found
             check(f"equal watchers, {read.__name__} {n}", (revisions, {(n, 0)}), (seen, heads))
-        stream.responses.cancel()
+        stream.call.cancel()
         lines[n].close()
 
 
@@ -179,8 +181,8 @@ def test_large_revision(node):
     while flags[-1]:
         flags.append(next(parts.responses)[7])
     check("or several fragments", True, len(flags) > 2)
-    whole.responses.cancel()
-    parts.responses.cancel()
+    whole.call.cancel()
+    parts.call.cancel()
 
 
 def test_huge_revision(node):
@@ -197,7 +199,7 @@ def test_huge_revision(node):
         is_open = response[7]
     check("a revision above the history's size arrives", [revision] * 140, revisions)
     check("with no response between its fragments", ([1, 2], False), (sorted(ids), bool(is_open)))
-    stream.responses.cancel()
+    stream.call.cancel()
 
 
 def test_lock(node, other):
@@ -244,7 +246,7 @@ def test_late_withdrawal(node, other):
     node.put(b"later")
     node.call("/v3lockpb.Lock/Unlock", {1: holder})
     check("a repeated call keeps its place", None, error_of(repeated))
-    stream.responses.cancel()
+    stream.call.cancel()
 
 
 def test_election(node, other):
@@ -284,7 +286,7 @@ def main():
     os.kill(int(sys.argv[1]), signal.SIGTERM)
     with contextlib.suppress(grpc.RpcError):
         list(notified.responses)  # the status waits behind any further notification
-    check("a node that stops", (14, "etcdserver: server stopped"), error_of(notified.responses))
+    check("a node that stops", (14, "etcdserver: server stopped"), error_of(notified.call))
 
 
 main()

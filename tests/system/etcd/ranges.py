@@ -17,7 +17,8 @@ import threading
 import grpc
 
 sys.path.append(f"{sys.path[0]}/../../support")
-from grpc_client import Channel, Message
+from grpc_client import Channel
+from stream_rules import join_range
 
 PID, ADDRESS, KEYS = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]) * 10
 VALUE_BYTES = 100_000
@@ -104,8 +105,7 @@ class SlowRange:
 def read_in_all_ways(channel):
     whole = channel.call("KV/Range", ALL)
     check("a range is whole", True, is_whole(values_of(whole), 0))
-    pieces = channel.stream("KV/RangeStream", ALL)
-    merged = Message(b"".join(piece[1] for piece in pieces))
+    merged = join_range(channel.stream("KV/RangeStream", ALL))
     check("RangeStream has the same fields", True, merged.fields == whole.fields)
     descending = channel.call("KV/Range", {**ALL, 5: 2})
     check("a descending range is whole", True, is_whole(values_of(descending)[::-1], 0))

@@ -7,7 +7,6 @@
   latency ADDRESS FILE            puts a key until FILE exists; prints the median, the 99th percentile and the maximum in us
 """
 import base64
-import hashlib
 import http.client
 import json
 import os
@@ -15,6 +14,9 @@ import socket
 import ssl
 import sys
 import time
+
+sys.path.append(f"{sys.path[0]}/../../support")
+from stream_rules import HASH_BYTES, join_snapshot
 
 LIMIT_S = 900
 
@@ -43,22 +45,20 @@ def fill(address, keys, value_bytes):
 
 
 def unpack(path, lines=sys.stdin):
-    data, results = bytearray(), []
+    parts, results = [], []
     for line in lines:
         message = json.loads(line)
         if "result" not in message:
             print(message["error"]["message"])
             return
-        blob = base64.b64decode(message["result"].pop("blob"))
-        data += blob
-        results.append((len(data), message["result"]))
-    if not results or hashlib.sha256(data[:-32]).digest() != blob:
+        results.append(message["result"])
+        parts.append((base64.b64decode(results[-1].pop("blob")), int(results[-1].get("remaining_bytes", 0))))
+    if not parts or len(parts[-1][0]) != HASH_BYTES:
         print("cut off")
         return
-    assert all(int(result.get("remaining_bytes", 0)) == len(data) - 32 - end for end, result in results[:-1])
     with open(path, "wb") as file:
-        file.write(data)
-    print(*{f'{result["header"]["revision"]} {result["version"]}' for _, result in results})
+        file.write(join_snapshot(parts))
+    print(*{f'{result["header"]["revision"]} {result["version"]}' for result in results})
 
 
 def hold(address, path, token=""):

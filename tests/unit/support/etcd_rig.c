@@ -350,6 +350,7 @@ static struct cs_buffer *begin_line(struct etcd_sink *sink)
 static void note_message(struct etcd_sink *sink, const ProtobufCMessage *message)
 {
     struct cs_buffer *out = begin_line(sink);
+    boundaries_check(&((struct etcd_rig_call *)sink)->boundaries, message, sink->tail);
     put_fields(out, message);
     if (sink->format == CHUNKED_PACK_JSON) {
         buffer_append(out, sink->tail.data, sink->tail.bytes);
@@ -401,6 +402,7 @@ static void note_end(struct etcd_sink *sink, enum etcd_code code, const char *te
     struct cs_buffer *out = begin_line(sink);
     ((struct etcd_rig_call *)sink)->has_ended = true;
     if (code == ETCD_OK) {
+        boundaries_check_end(&((struct etcd_rig_call *)sink)->boundaries);
         put(out, "ok%s", text);
     } else {
         put(out, "error %d: %s", (int)code, text);

@@ -13,6 +13,7 @@
 #define CONSENS_TESTS_UNIT_SUPPORT_ETCD_RIG_H
 
 #include "etcd/api/etcd.h"
+#include "unit/support/boundaries.h"
 #include "unit/support/nodes.h"
 
 struct etcd_rig {
@@ -37,6 +38,7 @@ struct etcd_rig_call {
     struct cs_buffer output; // since the last etcd_rig_expect()
     struct cs_buffer parts;  // of a message; it joins the output once it is complete
     uint64_t announced_bytes;
+    struct boundaries boundaries;
     bool is_full; // the next part must wait
     bool has_ended;
     bool is_stalled; // its link is not read
