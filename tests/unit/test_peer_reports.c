@@ -283,9 +283,9 @@ static void a_stopped_node_is_unknown_and_blames_no_link(void **state)
     expect(0, OP_METRICS, "consens_member_warning{member=\"n3\",kind=\"unreachable\"} 1");
 
     nodes_run(rig.nodes, 30000);
-    expect(0, OP_STATUS, "its data is lost, add --join, which copies");
+    expect(0, OP_STATUS, "start it once with --join, which copies");
     service_of(0)->settings.glossary = AS_ETCD_GLOSSARY;
-    expect(0, OP_STATUS, "add initial-cluster-state=existing, which copies");
+    expect(0, OP_STATUS, "with initial-cluster-state=existing, which copies");
     service_of(0)->settings.port_warning = "run `consens member rm`";
     expect(0, OP_STATUS, "`. For consens member rm, use etcdctl member remove\"");
 }

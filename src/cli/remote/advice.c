@@ -6,8 +6,9 @@
 
 #define DEV_FILE "./consens-dev/consens.cfg"
 #define OTHER_NODES                                                                      \
-    "Only that default endpoint was tried; name other nodes with --endpoints or "        \
-    "CONSENS_ENDPOINTS, or a cluster's file with --config or CONSENS_CONFIG"
+    "Only that default endpoint was tried, and other nodes may be up. Name them with "   \
+    "--endpoints or CONSENS_ENDPOINTS, or name a cluster's file with --config or "       \
+    "CONSENS_CONFIG"
 
 const char *advice_for_default_endpoint(void)
 {

@@ -57,8 +57,8 @@ static bool add_unreachable(const struct replica *replica,
     }
     if (is_long && health_is_ready(replica)) { // refilling a node needs a quorum
         error_add(out,
-                  ". If it reports that its data is lost, add %s, which copies the data "
-                  "from the others and overwrites none. If its machine is gone, see "
+                  ". If its disk is lost, start it once with %s, which copies the "
+                  "data from the others and overwrites none. If its machine is gone, see "
                   "members.md in the manuals",
                   settings->glossary != NULL ? "initial-cluster-state=existing"
                                              : "--join");
