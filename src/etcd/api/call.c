@@ -148,6 +148,7 @@ static struct failure failure_if_cut_off(const struct etcd_call *call)
 void call_send(struct etcd_call *call, const ProtobufCMessage *message)
 {
     if (!call->has_ended) {
+        counters_add(call, COUNT_SENT);
         call->sink->send(call->sink, message);
     }
 }
@@ -526,6 +527,7 @@ void etcd_call_receive(struct etcd_call *call,
         return;
     }
     call->has_request = true;
+    counters_add(call, COUNT_RECEIVED);
     if (!method->takes_stream) {
         call->arena = *arena;
         *arena = (struct arena){0};

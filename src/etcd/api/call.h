@@ -13,6 +13,7 @@
 #include "api/request.h"
 #include "api/response.h"
 #include "crypto/credential.h"
+#include "etcd/api/counters.h"
 #include "etcd/api/etcd.h"
 #include "etcd/api/failure.h"
 

@@ -22,7 +22,7 @@ static const char *const CODE_NAMES[CODES] = {
 // clang-format on
 
 struct method_counters {
-    _Atomic uint64_t started;
+    _Atomic uint64_t counts[COUNT_KINDS];
     _Atomic uint64_t handled[CODES];
     _Atomic uint64_t durations[TIMINGS_BOUNDS + 1];
     _Atomic uint64_t sum_us;
@@ -31,8 +31,7 @@ struct method_counters {
 struct counters {
     _Atomic uint64_t received_bytes;
     _Atomic uint64_t sent_bytes;
-    _Atomic uint64_t health_successes;
-    _Atomic uint64_t health_failures;
+    _Atomic uint64_t health_checks[2]; // by whether the node was healthy
     struct method_counters methods[]; // by their rows
 };
 
@@ -52,7 +51,14 @@ static struct method_counters *counters_of(struct etcd *etcd,
 
 void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
 {
-    (void)atomic_fetch_add(&counters_of(etcd, method)->started, 1);
+    (void)atomic_fetch_add(&counters_of(etcd, method)->counts[COUNT_STARTED], 1);
+}
+
+void counters_add(const struct etcd_call *call, enum count_kind kind)
+{
+    if (call->method->grpc_path != NULL) { // pages such as /metrics have no row
+        (void)atomic_fetch_add(&counters_of(call->etcd, call->method)->counts[kind], 1);
+    }
 }
 
 void etcd_count_end(struct etcd *etcd,
@@ -78,16 +84,14 @@ void etcd_count_sent(struct etcd *etcd, uint64_t bytes)
 
 void etcd_count_health(struct etcd *etcd, bool is_healthy)
 {
-    struct counters *counters = etcd->counters;
-    (void)atomic_fetch_add(
-        is_healthy ? &counters->health_successes : &counters->health_failures, 1);
+    (void)atomic_fetch_add(&etcd->counters->health_checks[is_healthy], 1);
 }
 
 /* ---- writing ---- */
 
 struct sample { // of one method
     const struct etcd_method *method;
-    uint64_t started;
+    uint64_t counts[COUNT_KINDS];
     uint64_t handled[CODES];
     struct timings timings;
     char service[64];
@@ -104,7 +108,9 @@ static void add_row(struct sample *sample, const struct method_counters *row)
         sample->timings.counts[i] += atomic_load(&row->durations[i]);
     }
     sample->timings.sum_us += atomic_load(&row->sum_us);
-    sample->started += atomic_load(&row->started);
+    for (size_t kind = 0; kind < COUNT_KINDS; kind++) {
+        sample->counts[kind] += atomic_load(&row->counts[kind]);
+    }
 }
 
 static void set_labels(struct sample *sample)
@@ -136,19 +142,24 @@ static size_t collect(const struct counters *counters, struct sample *samples)
             add_row(sample, &counters->methods[row++]);
         }
         set_labels(sample);
-        count += sample->method->handler != NULL || sample->started > 0 ? 1 : 0;
+        count += sample->method->handler != NULL || sample->counts[COUNT_STARTED] > 0;
     }
     return count;
 }
 
 static void write_calls(struct sample *samples, size_t count, struct cs_buffer *out)
 {
-    struct metric started = metric_of(out, "counter", "grpc_server_started_total",
-                                      "Calls that have begun, over gRPC or as JSON.");
+    static const char *const TEXTS[][2] = { // by kind: the name and the help
+        {"grpc_server_started_total", "Calls that have begun, over gRPC or as JSON."},
+        {"grpc_server_msg_received_total", "Messages from clients."},
+        {"grpc_server_msg_sent_total", "Messages to clients."}};
     struct metric handled = metric_of(out, "counter", "grpc_server_handled_total",
                                       "Calls that have ended, by code.");
-    for (size_t i = 0; i < count; i++) {
-        metric_add(&started, samples[i].labels + 1, samples[i].started);
+    for (size_t kind = COUNT_STARTED; kind <= COUNT_SENT; kind++) {
+        struct metric metric = metric_of(out, "counter", TEXTS[kind][0], TEXTS[kind][1]);
+        for (size_t i = 0; i < count; i++) {
+            metric_add(&metric, samples[i].labels + 1, samples[i].counts[kind]);
+        }
     }
     for (size_t i = 0; i < count; i++) {
         for (size_t code = 0; code < CODES; code++) {
@@ -156,6 +167,26 @@ static void write_calls(struct sample *samples, size_t count, struct cs_buffer *
             metric_add(&handled, samples[i].labels, samples[i].handled[code]);
         }
     }
+}
+
+/* The node does not read a client's version, so the label has etcd's value for that case. */
+static void write_sums(const struct sample *samples, size_t count, struct cs_buffer *out)
+{
+    struct metric requests = metric_of(
+        out, "counter", "etcd_server_client_requests_total", "Calls that have begun.");
+    uint64_t started[2] = {0}; // unary calls, and streams
+    uint64_t ranges = 0;
+    for (const struct sample *sample = samples; sample < samples + count; sample++) {
+        started[sample->method->gives_stream] += sample->counts[COUNT_STARTED];
+        ranges += sample->counts[COUNT_RANGES];
+    }
+    struct metric_label labels[3] = {{"client_api_version", "unknown"}, {"type", NULL}};
+    for (size_t is_stream = 0; is_stream < 2; is_stream++) {
+        labels[1].value = is_stream ? "stream" : "unary";
+        metric_add(&requests, labels, started[is_stream]);
+    }
+    metric_write_counter(out, "etcd_mvcc_range_total", "Ranges read.", ranges);
+    metric_write_counter(out, "etcd_debugging_mvcc_range_total", "The same.", ranges);
 }
 
 /* Omits streams, locks and hashes: they take long by nature, and would distort the latency. */
@@ -168,8 +199,8 @@ write_durations(const struct sample *samples, size_t count, struct cs_buffer *ou
     durations.has_alert_bound = true;
     for (const struct sample *sample = samples; sample < samples + count; sample++) {
         const struct etcd_method *method = sample->method;
-        if (sample->started > 0 && !method->gives_stream && !method->is_lasting &&
-            method->handler != &etcd_hash_handler) {
+        if (sample->counts[COUNT_STARTED] > 0 && !method->gives_stream &&
+            !method->is_lasting && method->handler != &etcd_hash_handler) {
             metric_add_timings(&durations, sample->labels + 1, &sample->timings);
         }
     }
@@ -179,19 +210,17 @@ write_durations(const struct sample *samples, size_t count, struct cs_buffer *ou
 static void write_special(const struct sample *sample, struct cs_buffer *out)
 {
     if (sample->method->handler == &etcd_watch_handler) {
-        uint64_t open_count = sample->started;
+        uint64_t open_count = sample->counts[COUNT_STARTED];
         for (size_t code = 0; code < CODES; code++) {
             open_count -= sample->handled[code];
         }
         metric_write_untyped(out, "etcd_debugging_mvcc_watch_stream_total",
                              "Number of open watch streams.", open_count);
     } else if (sample->method->handler == &etcd_hash_handler) {
-        struct metric durations =
-            metric_of(out, "histogram",
-                      sample->method->request == &pb__empty__descriptor
-                          ? "etcd_mvcc_hash_duration_seconds"
-                          : "etcd_mvcc_hash_rev_duration_seconds",
-                      "Time to hash the keys.");
+        const char *name = sample->method->request == &pb__empty__descriptor
+                               ? "etcd_mvcc_hash_duration_seconds"
+                               : "etcd_mvcc_hash_rev_duration_seconds";
+        struct metric durations = metric_of(out, "histogram", name, "Time to hash keys.");
         metric_add_timings(&durations, NULL, &sample->timings);
     }
 }
@@ -201,6 +230,7 @@ void counters_write(const struct counters *counters, struct cs_buffer *out)
     struct sample *samples = alloc_zeroed(ETCD_METHOD_COUNT, sizeof *samples);
     size_t count = collect(counters, samples);
     write_calls(samples, count, out);
+    write_sums(samples, count, out);
     write_durations(samples, count, out);
     for (size_t i = 0; i < count; i++) {
         write_special(&samples[i], out);
@@ -214,8 +244,8 @@ void counters_write(const struct counters *counters, struct cs_buffer *out)
                          atomic_load(&counters->sent_bytes));
     metric_write_untyped(out, "etcd_server_health_success",
                          "Requests for /health that have succeeded.",
-                         atomic_load(&counters->health_successes));
+                         atomic_load(&counters->health_checks[true]));
     metric_write_untyped(out, "etcd_server_health_failures",
                          "Requests for /health that have failed.",
-                         atomic_load(&counters->health_failures));
+                         atomic_load(&counters->health_checks[false]));
 }

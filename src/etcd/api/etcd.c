@@ -2,7 +2,6 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "etcd/api/call.h"
-#include "etcd/api/counters.h"
 #include "etcd/file/export_thread.h"
 #include "wire/cluster.h"
 

@@ -19,6 +19,7 @@ struct range_state {
 static void finish_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
+    counters_add(call, COUNT_RANGES);
     state->header = call->header;
     // Clients watch from this revision, so it must not be that of a later page.
     state->header.revision = state->scan.header_revision;

@@ -3,7 +3,6 @@
  * and respond with plain bytes.
  */
 #include "base/check.h"
-#include "etcd/api/counters.h"
 #include "etcd/api/handlers.h"
 #include "wire/cluster.h"
 #include "wire/exposition.h"

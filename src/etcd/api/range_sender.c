@@ -329,6 +329,7 @@ static bool announce(struct etcd_call *call, uint64_t bytes)
                   bytes >> 20);
         return false;
     }
+    counters_add(call, COUNT_SENT);
     call->sink->announce(call->sink, bytes);
     return true;
 }

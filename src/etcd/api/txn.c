@@ -63,6 +63,7 @@ static Pb__Header *new_header(struct etcd_call *call, int64_t revision)
 static Pb__RangeResponse *
 set_range(struct etcd_call *call, Pb__Header *header, Pb__StepResult *out)
 {
+    counters_add(call, COUNT_RANGES);
     out->kind_case = PB__STEP_RESULT__KIND_RESPONSE_RANGE;
     out->response_range = message_new(&pb__range_response__descriptor, &call->arena);
     out->response_range->header = header;
