@@ -1,6 +1,7 @@
-# The image of consens, or its static program. In the root of the source tree:
+# The image of consens, a stand-in for etcd's image, or the static program. In the root of the source tree:
 #
 #   docker build -f config/Dockerfile -t consens .
+#   DOCKER_BUILDKIT=1 docker build -f config/Dockerfile --target etcd .
 #   docker build -f config/Dockerfile --target static --output build/dist .
 
 FROM debian:13 AS sources
@@ -17,8 +18,12 @@ COPY tests/tests.mk tests/tests.mk
 FROM sources AS build
 RUN make -j"$(nproc)" program && config/image.sh build/consens /image
 #
-# BuildKit runs this stage only for --target static. The classic builder, which has no --output, runs every stage. It
-# sets no TARGETARCH, and so compiles nothing here.
+# BuildKit runs the next two stages only for --target etcd and --target static. The classic builder runs every stage. It
+# sets no TARGETARCH, and so downloads and compiles nothing in them.
+FROM sources AS etcdctl
+ARG TARGETARCH
+RUN mkdir /tools && if [ -n "$TARGETARCH" ]; then apt-get update && config/image-etcd.sh /tools; fi
+#
 FROM sources AS dist
 ARG TARGETARCH
 COPY tests/interop/vectors.json tests/interop/vectors.json
@@ -31,6 +36,7 @@ COPY --from=dist /static /
 # With --target etcd: a stand-in for etcd's image. Like that, it runs as root.
 FROM scratch AS etcd
 COPY --from=build /image /
+COPY --from=etcdctl /tools /
 ENV PATH=/usr/local/bin:/usr/bin
 EXPOSE 2379 2380
 CMD ["etcd"]

@@ -9,7 +9,7 @@ root=$2
 umask 022
 
 mkdir "$root"
-for directory in etc usr/bin usr/local/bin usr/share/doc/consens var/lib/dpkg/status.d; do
+for directory in etc usr/bin usr/local/bin usr/share/doc/consens; do
     mkdir -p "$root/$directory"
 done
 strip --strip-debug -o "$root/usr/bin/consens" "$program" # the report of a crash needs the symbols
@@ -19,20 +19,7 @@ cp -R /usr/share/common-licenses "$root/usr/share"
 
 # Vulnerability scanners read os-release and the packages in status.d.
 cp /etc/os-release /etc/debian_version "$root/etc"
-libraries=$(ldd "$program")
-if echo "$libraries" | grep 'not found' >&2; then
-    exit 1
-fi
-for library in $(echo "$libraries" | grep -o '/[^ ]*'); do
-    install -D -m 755 "$library" "$root$library"
-    file=$(realpath "$library")
-    # Debian 12 lists some files of /usr/lib under /lib.
-    owner=$(dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}")
-    owner=${owner%%: *}
-    package=${owner%:*}
-    dpkg-query -s "$owner" >"$root/var/lib/dpkg/status.d/$package"
-    install -D -m 644 "/usr/share/doc/$package/copyright" "$root/usr/share/doc/$package/copyright"
-done
+"$(dirname "$0")/scripts/image-libraries.sh" "$root" "$program"
 
 printf '%s\n' root:x:0:0::/:/sbin/nologin consens:x:65532:0::/:/sbin/nologin >"$root/etc/passwd"
 printf '%s\n' root:x:0: consens:x:65532: >"$root/etc/group"

@@ -46,5 +46,6 @@ prepare_image() {
     mkdir -p "$work/tree/config"
     config/image.sh "$consens" "$work/tree/image" || abort 'image.sh'
     cp -R config/{compose.yaml,chart} "$work/tree/config"
-    sed '/^FROM debian/,/^$/c FROM scratch AS build\nCOPY image /image' config/Dockerfile >"$work/tree/config/Dockerfile"
+    sed '/^FROM debian/,/^$/c FROM scratch AS build\nCOPY image /image\nFROM build AS etcdctl\nWORKDIR /tools' config/Dockerfile \
+        >"$work/tree/config/Dockerfile"
 }

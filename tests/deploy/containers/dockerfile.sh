@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # dockerfile.sh [static]: runs the commands of config/Dockerfile in a new minimal root of the Debian release that it names.
-# Like the classic builder it runs every stage, and then the compose test on the image's files. With `static` it runs only
-# the stages that this target needs, like BuildKit, and tests the exported files. The stages share one root. The packages
-# come from the mirror that apt uses here. It needs root.
+# Like the classic builder it runs every stage, and then the compose test on the image's files. Like BuildKit, it then
+# builds the target `etcd` from the cached stages, and tests that. With `static` it runs only the stages that this target
+# needs, and tests the exported files. The stages share one root. The packages come from the mirror that apt uses here.
+# It needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 goal=${1:-}
@@ -30,6 +31,7 @@ instructions() {
 
 from() { # BASE [AS NAME]
     arguments=()
+    [ "$1" != scratch ] || image=$(mktemp -dp "$root")
     [ "$1" = debian:13 ] || { [ "$1" = scratch ] || grep -q "^FROM .* AS $1\$" config/Dockerfile; return; }
     http_proxy=$proxy unshare -m debootstrap --variant=minbase trixie "$root" "$mirror" >/dev/null
     cp /etc/hosts /etc/resolv.conf "$root/etc"
@@ -40,7 +42,7 @@ from() { # BASE [AS NAME]
 
 copy() { # SOURCE... TARGET
     local source target=$root$directory/${*: -1}
-    [[ $1 != --from=* ]] || { image=$root$2 && return; }
+    [[ $1 != --from=* ]] || { cp -aT "$root$2" "$image"; return; }
     for source in "${@:1:$#-1}"; do
         grep -qxF -e "!$source" -e "!${source%%/*}" config/Dockerfile.dockerignore
         mkdir -p "$(dirname "$target")"
@@ -48,22 +50,30 @@ copy() { # SOURCE... TARGET
     done
 }
 
-while read -r instruction rest; do
-    read -ra words <<<"$rest"
-    case $instruction in
-    FROM) from "${words[@]}" ;;
-    WORKDIR) directory=$rest && mkdir -p "$root$directory" ;;
-    COPY) copy "${words[@]}" ;;
-    ARG) [ "$rest" = TARGETARCH ] || exit 1; arguments=(${goal:+TARGETARCH=amd64}) ;;
-    RUN) chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" \
-        sh -c "$rest" </dev/null | tail -n 3 ;;
-    esac
-done < <(instructions)
+build() {
+    while read -r instruction rest; do
+        read -ra words <<<"$rest"
+        case $instruction in
+        FROM) from "${words[@]}" ;;
+        WORKDIR) directory=$rest && mkdir -p "$root$directory" ;;
+        COPY) copy "${words[@]}" ;;
+        ARG) [ "$rest" = TARGETARCH ] || exit 1; arguments=(${goal:+TARGETARCH=amd64}) ;;
+        RUN) chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" \
+            sh -c "$rest" </dev/null | tail -n 3 ;;
+        esac
+    done
+}
+
+build < <(instructions)
 
 built=$root$directory/build
 if [ -z "$goal" ]; then
     [ ! -e "$built/static" ] || { echo 'FAIL the classic builder would compile the static program' && exit 1; }
+    rmdir "$root/tools" || { echo "FAIL the classic builder would download etcd's programs" && exit 1; }
     IMAGE=$image bash tests/system/hosting/compose.sh
+    goal=etcd
+    build < <(instructions | sed -n '/ AS etcdctl$/,$p')
+    IMAGE=$image bash tests/system/hosting/etcd_image.sh
 else
     [ ! -e "$built/release" ] || { echo "FAIL --target static would compile the image's program" && exit 1; }
     (cd "$image" && sha256sum --check SHA256SUMS && tar -xOf consens-*.tar.gz --wildcards '*/bin/consens' | cmp - consens)
