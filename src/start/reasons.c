@@ -33,7 +33,7 @@ static const struct {
     "no member has a better log than this one, but {failure}"},
 [WHY_CORRUPT] = {ENGINE_EXIT_DAMAGED,
     "etcd has the alarm CORRUPT, and a swap could give one member's wrong data to "
-    "all. Start etcd again on all members, find the corrupt one with etcdctl endpoint "
+    "all" START_ETCD_AGAIN "all, find the corrupt one with etcdctl endpoint "
     "hashkv --cluster, remove it, run etcdctl alarm disarm, and swap again"},
 [WHY_FORCE_CORRUPT] = {ENGINE_EXIT_DAMAGED,
     "force-new-cluster is refused, because etcd has marked this member as corrupt. "
@@ -61,7 +61,8 @@ static const struct {
     "too"},
 [WHY_SWAP_DIFFERS] = {.text = WAITS
     "{found}. The members differ, so no cluster forms. To finish a restore, which "
-    "discards later writes, restore one snapshot on all. Otherwise start etcd again on "
+    "discards later writes, restore one snapshot on all. Otherwise find the odd "
+    "member" START_ETCD_AGAIN
     "those with data, compare them with etcdctl endpoint hashkv --cluster, remove any "
     "member that is empty or corrupt, and swap again"},
 [WHY_SWAP_RESTORED] = {.text = WAITS
@@ -70,9 +71,9 @@ static const struct {
     "still say this, restore again with an initial-cluster that omits it"},
 [WHY_SWAP_SILENT] = {.text = WAITS
     "{found}. There is no response from {silent}: the cluster forms once all members "
-    "are swapped. If one is lost for good, start etcd again and run etcdctl member "
-    "remove first. If etcd cannot serve, restart one node with force-new-cluster "
-    "while the others run: it "
+    "are swapped, so start consens there. A member that is lost for good must be "
+    "removed first" START_ETCD_AGAIN "the others, and run etcdctl member remove. If etcd "
+    "cannot serve, restart one node with force-new-cluster while the others run: it "
     "compares their logs, and names the next step"},
 [WHY_SWAP_WAITS] = {.text = WAITS
     "{found}"},

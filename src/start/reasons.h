@@ -29,6 +29,10 @@ enum start_warning { // the status shows one reason of each
     START_WARNINGS,
 };
 
+// Begins each remedy that needs etcd, which no longer starts where a swap has finished (C13).
+#define START_ETCD_AGAIN                                                                 \
+    ". Unless member/snap is a plain file on some member, start etcd again on "
+
 enum start_reason {
     WHY_NONE,
     WHY_BESIDE_ETCD,

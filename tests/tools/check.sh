@@ -128,6 +128,7 @@ tier_check_release() {
     step takeover-fetches counts env FAULTS=all PARTS='lagging left' bash tests/system/swap/takeover_crashes.sh
     step swap-history counts env CELLS='*' bash tests/system/swap/history.sh
     step swap-advice counts env PARTS=all bash tests/system/swap/advice.sh
+    step swap-refusals counts env FAULTS=all bash tests/system/swap/refusals.sh
     step swap counts env SEED=0 TRIALS=100 bash tests/system/swap/live.sh
     # shellcheck disable=SC2016 # the step fetches that etcd
     step swap-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) SEED=100 TRIALS=100 bash tests/system/swap/live.sh'

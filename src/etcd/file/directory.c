@@ -21,10 +21,6 @@
 #define HEX4   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 #define NUMBER HEX4 HEX4 HEX4 HEX4
 
-#define REPLACE_ADVICE                                                                   \
-    "Start etcd on it again. If etcd fails too, replace this member in etcd, or "        \
-    "restore a snapshot with etcdutl snapshot restore, which loses later writes"
-
 // A .snap file has all keys of the v2 API. A larger one counts as damaged.
 enum { SNAP_BYTES_MAX = 1024 * 1024 * 1024 };
 
@@ -168,7 +164,7 @@ static enum etcd_opening open_database(struct etcd_directory *directory,
     }
     buffer_fini(&index);
     if (bolt->has_failed) {
-        (void)error_set(out_error, "%s %s. " REPLACE_ADVICE, path, bolt->why.text);
+        (void)error_set(out_error, "%s %s", path, bolt->why.text);
     }
     return bolt->has_failed ? ETCD_INCOMPLETE : ETCD_OPENED;
 }
@@ -199,9 +195,8 @@ static enum etcd_opening scan_segment(struct raft_log *log,
         result = fail_in_use(path, out_error);
     } else if (!raft_log_scan(log, file, (uint64_t)status.st_size, is_last)) {
         (void)error_set(out_error,
-                        "the WAL segment %s %s, so it may hide acknowledged "
-                        "writes. " REPLACE_ADVICE,
-                        path, log->why.text);
+                        "the WAL segment %s %s, so it may hide acknowledged writes", path,
+                        log->why.text);
         result = ETCD_INCOMPLETE;
     }
     if (file != NULL) {
@@ -222,18 +217,16 @@ static enum etcd_opening scan_wal(struct etcd_directory *directory,
         (void)error_set(
             out_error,
             "%s has no WAL, so nothing shows that etcd's database %s has all "
-            "acknowledged writes. If the WAL is elsewhere, set wal-dir. Otherwise "
-            "replace this member in etcd. If only the database is left of the cluster, "
-            "make a new data directory from it with etcdutl snapshot restore "
-            "--skip-hash-check",
+            "acknowledged writes. If the WAL is elsewhere, set wal-dir. If "
+            "only the database is left of the cluster, make a new data "
+            "directory from it with etcdutl snapshot restore --skip-hash-check",
             path, directory->database_path);
         result = ETCD_INCOMPLETE;
     }
     for (int i = 0; result == ETCD_OPENED && i < segments.count; i++) {
         const struct path segment = path_of(path, segments.names[i]->d_name);
         if (i > 0 && number_at(&segments, i) != number_at(&segments, i - 1) + 1) {
-            (void)error_set(out_error,
-                            "the WAL lacks the segment before %s. " REPLACE_ADVICE,
+            (void)error_set(out_error, "the WAL lacks the segment before %s",
                             segment.text);
             result = ETCD_INCOMPLETE;
         } else {
@@ -267,7 +260,7 @@ static enum etcd_opening compare_indexes(struct etcd_directory *directory,
         log->applied_index > log->snapshot.index) {
         (void)error_set(out_error,
                         "the WAL in %s ends at index %llu, before the database's %llu: "
-                        "its end is lost, or it is another member's. " REPLACE_ADVICE,
+                        "its end is lost, or it is another member's",
                         directory->wal_path, (unsigned long long)log->last_index,
                         (unsigned long long)log->applied_index);
         return ETCD_INCOMPLETE;
@@ -314,10 +307,8 @@ static enum etcd_opening read_members(struct etcd_directory *etcd,
     enum etcd_opening result = load_snap(etcd, &content, &snap, out_error);
     if (result == ETCD_OPENED &&
         !etcd_members_read(&etcd->bolt, &etcd->log, &snap, &etcd->members, &why)) {
-        (void)error_set(
-            out_error,
-            "%s and its WAL do not show etcd's members: %.500s. " REPLACE_ADVICE,
-            etcd->snap_path, why.text);
+        (void)error_set(out_error, "%s and its WAL do not show etcd's members: %.500s",
+                        etcd->snap_path, why.text);
         result = ETCD_INCOMPLETE;
     }
     buffer_fini(&content);

@@ -12,11 +12,10 @@
 #include "node/starting/nearby_data.h"
 #include "node/starting/probe.h"
 #include "node/swap/takeover_files.h"
+#include "node/swap/takeover_refusal.h"
 #include "paxos/member.h"
 
 #include <errno.h>
-
-#define IN_ETCD "Start etcd again on all members, "
 
 struct own_files {
     struct card card; // its own, from the file `members`; or all zero
@@ -147,19 +146,28 @@ static bool check_members(struct etcd_directory *etcd, struct error *out_error)
     for (uint32_t i = 0; i < members->count; i++) {
         learners += members->items[i].is_learner && members->items[i].name[0] != '\0';
     }
+    // The others would leave such a member out, or give it its id as a name.
+    if (members->lacks_names && members->count > 1) {
+        return error_set(
+            out_error,
+            "etcd's files lack the name of a member that may have run, as "
+            "etcd 3.5.1 to 3.5.19 can leave them" START_ETCD_AGAIN
+            "all, with release 3.5.20 or later, which stores the names. Remove any member that "
+            "stays unstarted, and swap again");
+    }
     if (own == NULL || own->name[0] == '\0') {
         return error_set(out_error,
                          "by its own files, the member %llx was removed from etcd's "
-                         "cluster or has not finished joining it. " IN_ETCD
-                         "and look at etcdctl member list",
+                         "cluster or has not finished joining it" START_ETCD_AGAIN
+                         "all, and swap those that etcdctl member list shows as started",
                          id);
     }
     // Learners vote until the first leader has demoted them, and must not outvote etcd's quorum.
     return (members->count <= SETTINGS_NODES_MAX && learners <= 1) ||
            error_set(out_error,
                      "etcd has %u members and %u of them are running learners, but a "
-                     "takeover allows %d and 1. " IN_ETCD
-                     "and use etcdctl member remove or promote",
+                     "takeover allows %d and 1" START_ETCD_AGAIN
+                     "all, and use etcdctl member remove or promote",
                      members->count, learners, SETTINGS_NODES_MAX);
 }
 
@@ -186,36 +194,36 @@ static void adopt_peer_url(struct settings *settings, const struct etcd_member *
 
 static bool list_founders(struct settings *settings, struct error *out_error)
 {
-    struct etcd_directory *etcd = &settings->takeover->etcd;
-    char list[SETTINGS_NODES_MAX * 2 * ETCD_MEMBER_TEXT_BYTES + 1] = "";
+    struct takeover *takeover = settings->takeover;
+    struct etcd_directory *etcd = &takeover->etcd;
+    char *list = takeover->founders;
     struct error why;
     name_founders(&etcd->members);
-    if (!check_members(etcd, out_error)) {
-        return false;
-    }
     // A new cluster of one takes the name of the settings, by which installers look for it.
-    if (etcd->members.count == 1 && is_name_given(settings->takeover) &&
+    if (etcd->members.count == 1 && is_name_given(takeover) &&
         (settings->as_etcd.forces_new_cluster || !etcd->log.has_run)) {
-        memcpy(etcd->members.items[0].name, settings->takeover->given_name,
-               SETTINGS_NAME_BYTES);
+        memcpy(etcd->members.items[0].name, takeover->given_name, SETTINGS_NAME_BYTES);
     }
     for (uint32_t i = 0; i < etcd->members.count; i++) {
         const struct etcd_member *member = &etcd->members.items[i];
         size_t used = strlen(list);
         if (member->name[0] != '\0') {
-            (void)snprintf(list + used, sizeof list - used, "%s%s=%.*s",
+            (void)snprintf(list + used, sizeof takeover->founders - used, "%s%s=%.*s",
                            used > 0 ? "," : "", member->name,
                            (int)strcspn(member->peer_urls, ","), member->peer_urls);
         }
-        if (member->id == etcd->log.member_id) {
-            set_name(settings, member->name);
-            adopt_peer_url(settings, member);
-        }
     }
+    if (!check_members(etcd, out_error)) {
+        return false;
+    }
+    const struct etcd_member *own =
+        etcd_members_find(&etcd->members, etcd->log.member_id);
+    set_name(settings, own->name);
+    adopt_peer_url(settings, own);
     return as_etcd_set_members(settings, list, &why) ||
            error_set(out_error,
-                     "etcd's members cannot be used: %.1000s. " IN_ETCD
-                     "and use etcdctl member update",
+                     "etcd's members cannot be used: %.1000s" START_ETCD_AGAIN
+                     "all, and use etcdctl member update",
                      why.text);
 }
 
@@ -275,14 +283,15 @@ begin_takeover(struct settings *settings, struct start *start, struct error *out
     }
     if (opening != ETCD_OPENED) {
         code = opening == ETCD_INCOMPLETE ? ENGINE_EXIT_DAMAGED : ENGINE_EXIT_DIRECTORY;
+        error_add(out_error, "%s", opening == ETCD_INCOMPLETE ? TAKEOVER_REPLACE : "");
     } else if (!takeover_files_check(takeover->member, out_error)) {
         code = ENGINE_EXIT_DIRECTORY;
     } else if (!list_founders(settings, out_error)) {
         code = ENGINE_EXIT_DAMAGED;
     }
     if (code != ENGINE_EXIT_OK) {
-        error_add(out_error, TAKEOVER_UNCHANGED);
         etcd_directory_close(&takeover->etcd);
+        takeover_refusal_advise(settings, out_error);
     }
     takeover->stage = TAKEOVER_PENDING;
     return code;

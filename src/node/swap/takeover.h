@@ -15,6 +15,9 @@
 #include "wire/peer_message.h"
 
 #define TAKEOVER_UNCHANGED ". etcd's files are unchanged"
+#define TAKEOVER_REPLACE                                                                 \
+    START_ETCD_AGAIN "all. If it fails here too, replace this member in etcd. If no "    \
+                     "other has the data, restore a snapshot, which loses later writes"
 
 enum takeover_stage {
     TAKEOVER_OPEN,    // there are no files of etcd, but it could start here
@@ -30,6 +33,8 @@ struct takeover { // lasts as long as the process
     struct wire_rank rank;                 // of that log, after the import
     struct cs_digest data;                 // likewise, of its data
     struct takeover_alarm corrupt;         // likewise
+    // As NAME=URL,NAME=URL; "": etcd's members could not be read.
+    char founders[SETTINGS_NODES_MAX * 2 * ETCD_MEMBER_TEXT_BYTES + 1];
     char given_name
         [SETTINGS_NAME_BYTES]; // of the settings; a stored name replaces it there
     // The advertised peer address of the settings, if etcd's data has another; or "-".

@@ -12,6 +12,7 @@
 #include "node/swap/takeover.h"
 #include "node/swap/takeover_files.h"
 #include "node/swap/takeover_rank.h"
+#include "node/swap/takeover_refusal.h"
 #include "replica/takeover_order.h"
 #include "wal/restored.h"
 
@@ -55,10 +56,10 @@ static enum engine_exit read_database(const struct settings *settings,
         return code == BACKUP_UNFIT ? ENGINE_EXIT_SETTINGS : ENGINE_EXIT_DAMAGED;
     }
     if (!out_backup->is_foreign) {
-        (void)error_set(out_error,
-                        "%s is a snapshot, which does not belong to the WAL. Restore it "
-                        "with etcdutl snapshot restore, which loses later writes",
-                        source.path);
+        (void)error_set(
+            out_error,
+            "%s is a snapshot, which does not belong to the WAL" TAKEOVER_REPLACE,
+            source.path);
         return ENGINE_EXIT_DAMAGED;
     }
     return ENGINE_EXIT_OK;
@@ -85,7 +86,7 @@ static bool execute_log(const struct settings *settings,
            error_set(
                out_why,
                "%s may lack writes that etcd acknowledged: it ends at index %llu, and "
-               "the entry %llu of the WAL %s. Start etcd again on all members, "
+               "the entry %llu of the WAL %s" START_ETCD_AGAIN "all, "
                "write and delete a key (etcdctl put swap 1; etcdctl del swap), "
                "and swap again",
                etcd->database_path, (unsigned long long)etcd->log.applied_index,
@@ -108,7 +109,8 @@ import_members(const struct takeover *takeover, struct kv *kv, struct error *out
         if (!kv_import_member(kv, &entry)) {
             return error_set(out_error,
                              "the URLs of etcd's member %llx are invalid, or are also "
-                             "another's. Start etcd again, and use etcdctl member update",
+                             "another's" START_ETCD_AGAIN
+                             "all, and use etcdctl member update",
                              (unsigned long long)member->id);
         }
     }
@@ -232,7 +234,7 @@ enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
     enum engine_exit code = import(engine, &backup, out_error);
     backup_fini(&backup);
     if (code != ENGINE_EXIT_OK) {
-        error_add(out_error, TAKEOVER_UNCHANGED);
+        takeover_refusal_advise(engine->settings, out_error);
     }
     return code;
 }

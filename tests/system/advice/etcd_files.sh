@@ -36,7 +36,7 @@ flags=()
 ctl 0 snapshot save own.db &>/dev/null
 fresh
 cp own.db d0/member/snap/db
-like 'a snapshot in place of the database is refused' 'is a snapshot, .* Restore it' "$(refusal consens 0)"
+like 'a snapshot in place of the database is refused' 'is a snapshot, .* restore a snapshot' "$(refusal consens 0)"
 restore d0/member/snap/db 0 && rm -r d0 && mv restored d0
 has_keys '... and can be restored' 'a later'
 

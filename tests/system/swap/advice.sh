@@ -144,7 +144,7 @@ partial() {
     head -c 2000 /dev/zero | tr '\0' x | ctl 0 put large >/dev/null && ctl 0 del large >/dev/null
     kill_nine 0
     local -x CONSENS_LIMITS_VALUE=1024
-    like 'an entry cannot be executed' '^65 .*Start etcd again.*etcdctl put swap 1' "$(refusal consens 0)"
+    like 'an entry cannot be executed' '^65 .*start etcd again.*etcdctl put swap 1' "$(refusal consens 0)"
     all_as etcd && ctl 0 put swap 1 >/dev/null && ctl 0 del swap >/dev/null && stop && all_as consens
     has '... until etcd has' 0 newer
 }
