@@ -69,8 +69,11 @@ secret_on_disk() { wal_on_disk; } # among peers that encrypt
 no_wal_on_disk() { rm -r d2/member/wal; }
 database_on_disk() { truncate -s 4096 d2/member/snap/db; }
 no_database_on_disk() { rm d2/member/snap/db; }
-snapshot_in_etcd() { ctl 0 snapshot save saved.db &>/dev/null; }
-snapshot_on_disk() { cp saved.db d2/member/snap/db; }
+snapshot_in_etcd() { rm -f saved.* own.db && ctl 0 snapshot save saved.db &>/dev/null; }
+snapshot_on_disk() { # one that consens has written
+    "$consens" snapshot convert saved.db saved.snap &>/dev/null && "$consens" snapshot convert saved.snap own.db &>/dev/null
+    cp own.db d2/member/snap/db
+}
 limit_in_etcd() { head -c 2000 /dev/zero | tr '\0' x | ctl 0 put large >/dev/null && settle; }
 
 has_step() { declare -F "${cause}_$1" >/dev/null; }
