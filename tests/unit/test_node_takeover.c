@@ -5,16 +5,19 @@
 #include "etcd/file/layout.h"
 #include "node/swap/takeover.h"
 #include "node/swap/takeover_files.h"
+#include "peers/peer.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 #include "unit/support/scratch.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <zmq.h>
 
 #include <cmocka.h>
 
@@ -25,6 +28,7 @@ static struct raft_file file;
 static struct etcd_directory etcd;
 static struct settings settings;
 static struct error error;
+static char initial_cluster[128];
 
 static void write_file(const char *path, struct cs_view content)
 {
@@ -93,6 +97,8 @@ static int prepare(void)
                                  .is_join = true,
                                  .data_directory = "member/consens",
                                  .as_etcd = {.is_on = true, .directory = "."}};
+    (void)snprintf(settings.as_etcd.initial_cluster,
+                   sizeof settings.as_etcd.initial_cluster, "%s", initial_cluster);
     int code = takeover_prepare(&settings, &error);
     if (code == 0) {
         etcd_directory_close(&settings.takeover->etcd);
@@ -194,6 +200,60 @@ static void a_used_directory_beside_files_of_etcd_is_refused(void **state)
     assert_int_equal(prepare(), 0);
 }
 
+static void a_refusal_that_reaches_nobody_has_the_advice_for_both_cases(void **state)
+{
+    (void)state;
+    write_etcd(1);
+    write_database(2);
+    assert_int_equal(prepare(), ENGINE_EXIT_DAMAGED);
+    assert_non_null(strstr(error.text, "plain file on some member, start etcd again"));
+    assert_non_null(strstr(error.text, "In that case do not start etcd"));
+}
+
+/* A member that has finished replies to the first frame that does not ask for its name. */
+static void *reply_once(void *router)
+{
+    const uint8_t reply[] = {PEER_REPLY_MARK, 0};
+    uint8_t caller[UINT8_MAX];
+    int bytes = 0;
+    do {
+        bytes = zmq_recv(router, caller, sizeof caller, 0);
+    } while (bytes > 0 && zmq_recv(router, NULL, 0, 0) == 0);
+    if (bytes > 0) {
+        (void)zmq_send(router, caller, (size_t)bytes, ZMQ_SNDMORE);
+        (void)zmq_send(router, reply, sizeof reply, 0);
+    }
+    return NULL;
+}
+
+static void a_refusal_advises_no_etcd_beside_a_member_that_has_finished(void **state)
+{
+    (void)state;
+    const int patience_ms = 5000;
+    char bound[64];
+    pthread_t thread;
+    void *context = zmq_ctx_new();
+    void *router = zmq_socket(context, ZMQ_ROUTER);
+    assert_int_equal(
+        zmq_setsockopt(router, ZMQ_RCVTIMEO, &patience_ms, sizeof patience_ms), 0);
+    assert_int_equal(zmq_bind(router, "tcp://127.0.0.1:*"), 0);
+    assert_int_equal(
+        zmq_getsockopt(router, ZMQ_LAST_ENDPOINT, bound, &(size_t){sizeof bound}), 0);
+    (void)snprintf(initial_cluster, sizeof initial_cluster, "other=http%s",
+                   strchr(bound, ':'));
+    write_etcd(1);
+    write_database(2);
+    assert_int_equal(pthread_create(&thread, NULL, reply_once, router), 0);
+    int code = prepare();
+    initial_cluster[0] = '\0';
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(zmq_close(router), 0);
+    assert_int_equal(zmq_ctx_term(context), 0);
+    assert_int_equal(code, ENGINE_EXIT_DAMAGED);
+    assert_non_null(strstr(error.text, "Other members have finished"));
+    assert_null(strstr(error.text, "start etcd again"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -204,6 +264,8 @@ int main(void)
         TEST(the_founders_meet_each_quorum_of_etcd),
         TEST(closing_keeps_the_files_of_each_takeover),
         TEST(a_used_directory_beside_files_of_etcd_is_refused),
+        TEST(a_refusal_that_reaches_nobody_has_the_advice_for_both_cases),
+        TEST(a_refusal_advises_no_etcd_beside_a_member_that_has_finished),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

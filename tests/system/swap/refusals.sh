@@ -27,7 +27,8 @@ join_as() { # etcd or consens
 replace() { change remove "$(id_of "$(peer 2)")" && join_as etcd; }
 
 # ---- the causes ----
-# CAUSE_in_etcd gives it to a running etcd, CAUSE_on_disk to the files of m2. CAUSE_remedy is what the message advises in etcd.
+# CAUSE_first prepares it. CAUSE_in_etcd gives it to a running etcd, CAUSE_on_disk to the files of m2.
+# CAUSE_remedy is what the message advises in etcd.
 
 declare -A SAYS=(
     [removed]='was removed from etcd' [joining]='do not show etcd.s members|has not finished joining'
@@ -69,11 +70,10 @@ secret_on_disk() { wal_on_disk; } # among peers that encrypt
 no_wal_on_disk() { rm -r d2/member/wal; }
 database_on_disk() { truncate -s 4096 d2/member/snap/db; }
 no_database_on_disk() { rm d2/member/snap/db; }
-snapshot_in_etcd() { rm -f saved.* own.db && ctl 0 snapshot save saved.db &>/dev/null; }
-snapshot_on_disk() { # one that consens has written
-    "$consens" snapshot convert saved.db saved.snap &>/dev/null && "$consens" snapshot convert saved.snap own.db &>/dev/null
-    cp own.db d2/member/snap/db
+snapshot_first() { # one that consens has written
+    stop && rm -rf d? own.db && use_members 1 && all_as consens && ctl 0 snapshot save own.db &>/dev/null
 }
+snapshot_on_disk() { cp own.db d2/member/snap/db; }
 limit_in_etcd() { head -c 2000 /dev/zero | tr '\0' x | ctl 0 put large >/dev/null && settle; }
 
 has_step() { declare -F "${cause}_$1" >/dev/null; }
@@ -141,6 +141,7 @@ try() { # CAUSE, STATE: etcd, stopped, waiting, serving or finished
     local cause=$1 state=$2 last files message expected what="$1, others $2"
     local -x CONSENS_SECRET
     [ "$cause" != secret ] || { rm -f secret && "$consens" init --secret secret &>/dev/null && CONSENS_SECRET=$work/secret; }
+    step first
     begin "$([ "$cause" = crowd ] && echo 4 || echo 3)" --strict-reconfig-check=false
     put acknowledged && settle && step in_etcd && stop
     flags=(--strict-reconfig-check=false)
@@ -156,7 +157,7 @@ try() { # CAUSE, STATE: etcd, stopped, waiting, serving or finished
         like '... and knows of the others' 'Other members have finished' "$message"
         is '... so it advises no etcd' 0 "$(grep -c 'start etcd again' <<<"$message")"
     elif [ "$state" != finished ]; then
-        is '... and no member has finished' 0 "$(has_any_finished && echo one || grep -c 'members have finished' <<<"$message")"
+        is '... and no member has finished' 0 "$(find d?/member/snap -maxdepth 0 -type f; grep -c 'members have finished' <<<"$message")"
     fi
     follow "$message"
     expected="$last $(for i in $members; do echo "m$i"; done | xargs)"
