@@ -174,6 +174,18 @@ static void the_founders_meet_each_quorum_of_etcd(void **state)
     assert_int_equal(settings.node_count, 3);
 }
 
+static void a_member_whose_name_may_be_lost_is_not_left_out(void **state)
+{
+    (void)state;
+    write_etcd(2);
+    raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=9 2=1 3{1=1 1=2}");
+    raft_file_print(&file, RAFT_FILE_STATE, "1=1 3=9");
+    write_file(SEGMENT(0), view_of_buffer(&file.bytes));
+    write_database(9);
+    assert_int_equal(prepare(), ENGINE_EXIT_DAMAGED);
+    assert_non_null(strstr(error.text, "lack the name"));
+}
+
 static void closing_keeps_the_files_of_each_takeover(void **state)
 {
     (void)state;
@@ -262,6 +274,7 @@ int main(void)
         TEST(an_unreadable_file_of_members_is_not_called_damaged),
         TEST(etcd_does_not_use_the_files_unnoticed),
         TEST(the_founders_meet_each_quorum_of_etcd),
+        TEST(a_member_whose_name_may_be_lost_is_not_left_out),
         TEST(closing_keeps_the_files_of_each_takeover),
         TEST(a_used_directory_beside_files_of_etcd_is_refused),
         TEST(a_refusal_that_reaches_nobody_has_the_advice_for_both_cases),

@@ -149,10 +149,10 @@ static bool check_members(struct etcd_directory *etcd, struct error *out_error)
     // The others would leave such a member out, or give it its id as a name.
     if (members->lacks_names && members->count > 1) {
         return error_set(out_error,
-                         "etcd's files lack the name of a member that may have run, as "
-                         "etcd 3.5.1 to 3.5.19 can leave them" START_ETCD_AGAIN
-                         "all, with release 3.5.20 or later, which stores the names. "
-                         "Remove any member that stays unstarted, and swap again");
+                         "etcd's files lack the name of a member that may have run: no "
+                         "valid .snap file has it" START_ETCD_AGAIN
+                         "all, and remove any member that has not started. If there is "
+                         "none, or etcd fails here, replace this member in etcd");
     }
     if (own == NULL || own->name[0] == '\0') {
         return error_set(out_error,

@@ -27,15 +27,16 @@ join_as() { # etcd or consens
 replace() { change remove "$(id_of "$(peer 2)")" && join_as etcd; }
 
 # ---- the causes ----
-# CAUSE_first prepares it. CAUSE_in_etcd gives it to a running etcd, CAUSE_on_disk to the files of m2.
-# CAUSE_remedy is what the message advises in etcd.
+# CAUSE_first prepares it. CAUSE_in_etcd gives it to a running etcd, CAUSE_on_disk to the files of m2,
+# and CAUSE_at_start to its process. CAUSE_remedy is what the message advises in etcd.
 
 declare -A SAYS=(
     [removed]='was removed from etcd' [joining]='do not show etcd.s members|has not finished joining'
     [crowd]='etcd has 8 members' [url]='URLs of etcd.s member .* are invalid' [alarm]='alarm CORRUPT'
     [wal]='WAL segment .* is damaged' [secret]='WAL segment .* is damaged' [no_wal]='has no WAL'
     [database]='snap/db (is|has|ends) ' [no_database]='is missing, but its WAL' [snapshot]='is a snapshot'
-    [limit]='consens snapshot verify'
+    [limit]='consens snapshot verify' [names]='lack the name of a member' [running]='etcd is still running'
+    [scheme]='members cannot be used'
 )
 
 removed_in_etcd() { change remove "$(id_of m2,)" && until_true 30 has_ended 2; }
@@ -56,6 +57,8 @@ crowd_in_etcd() {
 crowd_remedy() { for id in $(id_of unstarted); do change remove "$id"; done; }
 url_in_etcd() { change add m3 --learner --peer-urls "$(peer 0 | sed s/http/https/)"; }
 url_remedy() { change update "$(id_of unstarted)" --peer-urls "$(peer 3)"; }
+scheme_in_etcd() { change update "$(id_of m1,)" --peer-urls "$(peer 1 | sed s/http/https/)" && settle; }
+scheme_remedy() { change update "$(id_of m1,)" --peer-urls "$(peer 1)"; }
 alarm_in_etcd() {
     curl -sS -m 10 "$(url 0)/v3/maintenance/alarm" >/dev/null \
         -d "{\"action\": \"ACTIVATE\", \"alarm\": \"CORRUPT\", \"memberID\": \"$(printf %u "0x$(id_of m2,)")\"}"
@@ -74,7 +77,16 @@ snapshot_first() { # one that consens has written
     stop && rm -rf d? own.db && use_members 1 && all_as consens && ctl 0 snapshot save own.db &>/dev/null
 }
 snapshot_on_disk() { cp own.db d2/member/snap/db; }
+names_first() { PATH=$("$here/../tools/etcd.sh" trixie):$PATH; } # its database lacks the names of added members
+names_in_etcd() { # after a restart the leader sends a snapshot, so the WAL of m2 has a gap
+    stop && all_as etcd --snapshot-count 2
+    for i in 1 2 3 4; do put "$i"; done
+    stop && all_as etcd && replace && put replaced && settle
+}
+names_on_disk() { rm d2/member/snap/*.snap; }
 limit_in_etcd() { head -c 2000 /dev/zero | tr '\0' x | ctl 0 put large >/dev/null && settle; }
+limit_at_start() { export CONSENS_LIMITS_VALUE=1024; }
+running_at_start() { wrapper=(flock d2/member/snap/db); }
 
 has_step() { declare -F "${cause}_$1" >/dev/null; }
 step() { ! has_step "$1" || "${cause}_$1"; }
@@ -122,7 +134,7 @@ follow() { # MESSAGE
             replace
         fi
         put mended && stop && all_as consens
-    else # the cause is in this node's settings
+    else # the cause ends with the process
         stop
         for i in $members; do run_as consens "$i"; done
         [ "$state" != finished ] || { until_true 30 says 2 'belong to a cluster of consens' && replace_swapped; }
@@ -139,7 +151,7 @@ is_outcome() { [ "$(outcome | xargs)" = "$1" ]; }
 
 try() { # CAUSE, STATE: etcd, stopped, waiting, serving or finished
     local cause=$1 state=$2 last files message expected what="$1, others $2"
-    local -x CONSENS_SECRET
+    local -x CONSENS_SECRET PATH=$PATH
     [ "$cause" != secret ] || { rm -f secret && "$consens" init --secret secret &>/dev/null && CONSENS_SECRET=$work/secret; }
     step first
     begin "$([ "$cause" = crowd ] && echo 4 || echo 3)" --strict-reconfig-check=false
@@ -150,8 +162,8 @@ try() { # CAUSE, STATE: etcd, stopped, waiting, serving or finished
     [[ ! "$cause $state" =~ ^(removed|joining)\ waiting ]] || { put swapped && state=serving; }
     step on_disk
     files=$(fingerprint 2)
-    message=$([ "$cause" != limit ] || export CONSENS_LIMITS_VALUE=1024; refusal consens 2)
-    like "$what: m2 refuses" "^(2|65) .*(${SAYS[$cause]}).*files are unchanged" "$message"
+    message=$(step at_start && refusal consens 2)
+    like "$what: m2 refuses" "^(2|65|73) .*(${SAYS[$cause]}).*files are unchanged" "$message"
     is '... and changes nothing' "$files" "$(fingerprint 2)"
     if [ "$state" = serving ]; then
         like '... and knows of the others' 'Other members have finished' "$message"
