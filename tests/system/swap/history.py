@@ -1,8 +1,8 @@
-"""history.py list PATTERN... | CELL CONSENS ETCD_DIRECTORY...: swaps a cluster of etcd that has a past (C12).
+"""history.py list PATTERN... | CELL CONSENS: swaps a cluster of etcd that has a past (C12).
 
 A cell is ROW/PAST/FORM. The row is a suite of Debian, or a cluster that is upgraded member by member after its past.
 In the form `wal` only the WAL has that past, and in `snap` etcd has taken snapshots since. Each member must answer as etcd did,
-after the swap and after a restart. It needs the directory of each suite's etcd, and works in the current one.
+after the swap and after a restart. The files go to the current directory.
 """
 import base64
 import fnmatch
@@ -19,8 +19,7 @@ import time
 sys.path.append(f"{sys.path[0]}/../../support")
 from nodes import Nodes, etcd_flags, http_request, reserve_ports
 
-SUITES = ["bookworm", "trixie", "testing"]
-ROWS = [*SUITES, "bookworm-trixie", "trixie-testing"]
+ROWS = ["bookworm", "trixie", "testing", "bookworm-trixie", "trixie-testing"]
 FORMS = {"wal": [], "snap": ["--snapshot-count=4"]}
 MEMBERS = range(3)
 PATIENCE_S = 40
@@ -191,7 +190,23 @@ def restored(cluster):
     cluster.start_all()
 
 
-PASTS = {past.__name__: past for past in (founded, grown, replaced, promoted, moved, restored)}
+def aged(cluster):
+    """Members join by the leader's snapshot, and no WAL has their names any more. etcd purges every 30 s."""
+    cluster.flags = [*cluster.flags, "--experimental-snapshot-catchup-entries=4", "--max-wals=1"]
+    grown(cluster)
+    for _ in range(75):
+        cluster.call(0, "kv/put", {"key": encode("large"), "value": encode("v" * 1000000)})
+    cluster.call(0, "kv/deleterange", {"key": encode("large")})
+    cluster.until("purge", lambda: not any(pathlib.Path().glob(f"d?/member/wal/{0:016x}-*.wal")) or None)
+
+
+PASTS = {past.__name__: past for past in (founded, grown, replaced, promoted, moved, restored, aged)}
+CELLS = ["trixie/aged/snap", *("/".join(cell) for cell in itertools.product(ROWS, PASTS, FORMS) if cell[1] != "aged")]
+
+
+def find_etcd(suite):
+    command = [pathlib.Path(__file__).parents[2] / "tools/etcd.sh", suite.removeprefix("testing")]
+    return subprocess.check_output(command, text=True).strip()
 
 
 def upgrade(cluster, directory):
@@ -224,11 +239,10 @@ def run_cell(cluster, past, later_releases, consens):
 
 def main():
     if sys.argv[1] == "list":
-        cells = ["/".join(cell) for cell in itertools.product(ROWS, PASTS, FORMS)]
-        print(*(cell for cell in cells if any(fnmatch.fnmatch(cell, pattern) for pattern in sys.argv[2:])))
+        print(*(cell for cell in CELLS if any(fnmatch.fnmatch(cell, pattern) for pattern in sys.argv[2:])))
         return
     row, past, form = sys.argv[1].split("/")
-    first, *later = [sys.argv[3 + SUITES.index(suite)] for suite in row.split("-")]
+    first, *later = [find_etcd(suite) for suite in row.split("-")]
     with Cluster(first, FORMS[form]) as cluster:
         try:
             run_cell(cluster, PASTS[past], later, sys.argv[2])

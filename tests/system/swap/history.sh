@@ -4,17 +4,13 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-releases=()
-for suite in bookworm trixie ''; do
-    releases+=("$("$here/../tools/etcd.sh" "$suite")") || exit 1
-done
 cd "$work" || exit 1
 read -ra patterns <<<"${CELLS:-trixie/replaced/wal trixie/moved/snap}"
 cells=$(python3 -B "$here/swap/history.py" list "${patterns[@]}")
 like 'the patterns choose cells' . "$cells"
 run_cell() { # A cell mostly waits, so several run at once.
     mkdir -p "$1" && cd "$1" || return
-    python3 -uB "$here/swap/history.py" "$1" "$consens" "${releases[@]}" >outcome 2>&1 && echo same >>outcome
+    python3 -uB "$here/swap/history.py" "$1" "$consens" >outcome 2>&1 && echo same >outcome
     rm -rf d?
 }
 for cell in $cells; do
