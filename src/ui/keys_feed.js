@@ -53,7 +53,8 @@ export class Feed {
   #pause = h('button', { class: 'button small', onclick: () => this.#togglePause() });
   #problem = h('div', { class: 'feed-problem' });
   #lines = h('ol', { class: 'feed number', tabindex: 0, 'aria-label': 'Changes, newest first' });
-  #empty = emptyState('clock', 'No changes since you opened this page', h('p', {}, 'Writes, deletions and expiries appear here live.'));
+  #empty = emptyState('clock', 'No changes since you opened this page',
+    h('p', {}, 'Writes, deletions and expiries appear here live.'));
 
   /** @param {Uint8Array} prefix */
   constructor(prefix) {

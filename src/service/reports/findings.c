@@ -108,7 +108,20 @@ find_alike(const struct overview *overview, uint32_t seats, const char *problems
     return alike;
 }
 
-/* A report has only the kinds of the warnings, so the text leads to that node for the details. */
+/* A report has only the kinds of the warnings, so a finding leads to that node for the details. */
+static void add_source(const struct overview *overview, uint32_t seat, struct error *out)
+{
+    const char *name = replica_name(overview->replica, seat);
+    if (warning_kinds_has(overview->reports[seat].warnings, view_of_text("stopping"))) {
+        return;
+    }
+    error_add(out,
+              replica_card(overview->replica, seat)->client[0] != '\0'
+                  ? ". For details, run `consens status --node %s`"
+                  : ". For details, read the log of %s",
+              name);
+}
+
 static void write_troubles(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
@@ -116,7 +129,6 @@ static void write_troubles(const struct overview *overview, struct json *json)
                     replica_view(replica)->peers & ~find_explained(overview);
     while (left != 0) {
         uint32_t seat = (uint32_t)__builtin_ctz(left);
-        const char *name = replica_name(replica, seat);
         const char *obstacle = find_obstacle(overview, seat);
         const struct error problems = findings_describe_problems(overview, seat);
         uint32_t seats =
@@ -131,14 +143,7 @@ static void write_troubles(const struct overview *overview, struct json *json)
             error_add(&text, " %s %s", mask_count(seats) == 1 ? "has" : "have",
                       problems.text);
         }
-        if (!warning_kinds_has(overview->reports[seat].warnings,
-                               view_of_text("stopping"))) {
-            error_add(&text,
-                      replica_card(replica, seat)->client[0] != '\0'
-                          ? ". For details, run `consens status --node %s`"
-                          : ". For details, read the log of %s",
-                      name);
-        }
+        add_source(overview, seat, &text);
         if (obstacle[0] != '\0' || problems.text[0] != '\0') {
             json_put_text(json, NULL, text.text);
         }

@@ -8,7 +8,7 @@
 seconds=${FLOOD_SECONDS:-6}
 
 # The bound is the manual's.
-bound_mib=$(sed -nE 's/.*at most ([0-9]+) MiB of a node.s memory.*/\1/p' "$here/../../config/docs/network.md")
+bound_mib=$(tr '\n' ' ' <"$here/../../config/docs/network.md" | sed -nE 's/.*at most ([0-9]+) MiB of a node.s memory.*/\1/p')
 like "the manual states a bound" '^[0-9]+$' "$bound_mib"
 
 # n1 has so few files that the flood could use them all.
