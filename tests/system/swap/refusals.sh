@@ -78,7 +78,10 @@ snapshot_first() { # one that consens has written
 }
 snapshot_on_disk() { cp own.db d2/member/snap/db; }
 names_first() { PATH=$("$here/../tools/etcd.sh" trixie):$PATH; } # its database lacks the names of added members
-names_in_etcd() { # after a restart the leader sends a snapshot, so the WAL of m2 has a gap
+names_in_etcd() { # after a restart the leader sends a snapshot, so the WAL of m2 lacks the name of m1
+    change remove "$(id_of m1,)" && stop 1
+    rm -r d1 && change add m1 --peer-urls "$(peer 1)"
+    run_as etcd 1 --initial-cluster-state existing && until_true 60 answers 1
     stop && all_as etcd --snapshot-count 2
     for i in 1 2 3 4; do put "$i"; done
     stop && all_as etcd && replace && put replaced && settle
@@ -103,7 +106,7 @@ finish_others() {
     if has_step remedy; then
         for i in $members; do run_as etcd "$i"; done
         until_true 30 ctl 0 member list &>/dev/null
-        step remedy && put mended && stop
+        step remedy && put mended && settle && stop
     fi
     all_as consens && put swapped && stop 2 && rm -r d2 && mv earlier d2
 }
@@ -133,7 +136,7 @@ follow() { # MESSAGE
         else
             replace
         fi
-        put mended && stop && all_as consens
+        put mended && settle && stop && all_as consens
     else # the cause ends with the process
         stop
         for i in $members; do run_as consens "$i"; done
