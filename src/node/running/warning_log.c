@@ -15,7 +15,7 @@ enum { EVERY_MS = 1000, GONE_MS = 5000 };
 static void
 log_beginning(const struct service *service, const char *name, const char *text)
 {
-    struct error quoted;
+    struct error quoted = {0};
     (void)error_set(&quoted, "%s", text);
     struct cs_buffer caller = {0};
     service_blame(service, name, &caller);
