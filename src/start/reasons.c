@@ -61,20 +61,22 @@ static const struct {
     "too"},
 [WHY_SWAP_DIFFERS] = {.text = WAITS
     "{found}. The members differ, so no cluster forms. To finish a restore, which "
-    "discards later writes, restore one snapshot on all. Otherwise find the odd "
-    "member" START_ETCD_AGAIN
-    "those with data, compare them with etcdctl endpoint hashkv --cluster, remove any "
-    "member that is empty or corrupt, and swap again"},
+    "discards later writes, restore one snapshot on all. Otherwise a member has "
+    "missed a change of members, or is empty or corrupt" START_ETCD_AGAIN
+    "those with data, and let them catch up. Compare them with etcdctl endpoint hashkv "
+    "--cluster, remove any member that is empty or corrupt, and swap again"},
 [WHY_SWAP_RESTORED] = {.text = WAITS
     "{found}. There is no response from {silent}: the cluster forms once all members "
     "are restored and run. If one is lost for good, start all others, and if they "
     "still say this, restore again with an initial-cluster that omits it"},
 [WHY_SWAP_SILENT] = {.text = WAITS
     "{found}. There is no response from {silent}: the cluster forms once all members "
-    "are swapped, so start consens there. A member that is lost for good must be "
-    "removed first" START_ETCD_AGAIN "the others, and run etcdctl member remove. If etcd "
-    "cannot serve, restart one node with force-new-cluster while the others run: it "
-    "compares their logs, and names the next step"},
+    "are swapped, so start the same release of consens there. If it runs already, a "
+    "member may have missed a change of members. That needs etcd, and so does the "
+    "removal of a member that is lost for good" START_ETCD_AGAIN "all that are left, "
+    "let them catch up, run etcdctl member remove for a lost one, and swap again. Only "
+    "if etcd cannot serve, restart one node with force-new-cluster while the others "
+    "run: it compares their logs, and names the next step"},
 [WHY_SWAP_WAITS] = {.text = WAITS
     "{found}"},
 [WHY_SWAP_FETCHES] = {.text = WAITS

@@ -32,7 +32,7 @@ struct counters {
     _Atomic uint64_t received_bytes;
     _Atomic uint64_t sent_bytes;
     _Atomic uint64_t health_checks[2]; // by whether the node was healthy
-    struct method_counters methods[]; // by their rows
+    struct method_counters methods[];  // by their rows
 };
 
 struct counters *counters_new(void)
@@ -149,7 +149,8 @@ static size_t collect(const struct counters *counters, struct sample *samples)
 
 static void write_calls(struct sample *samples, size_t count, struct cs_buffer *out)
 {
-    static const char *const TEXTS[][2] = { // by kind: the name and the help
+    static const char *const TEXTS[][2] = {
+        // by kind: the name and the help
         {"grpc_server_started_total", "Calls that have begun, over gRPC or as JSON."},
         {"grpc_server_msg_received_total", "Messages from clients."},
         {"grpc_server_msg_sent_total", "Messages to clients."}};
