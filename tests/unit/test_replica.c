@@ -200,7 +200,7 @@ static void full_disk_refuses_puts_and_lets_deletes_pass(void **state)
     assert_int_equal(nodes_status_of(nodes, put), CS_DISK_FULL);
     assert_says(nodes, put, "n1 rejects new values: 64 MiB are needed. Reads still");
     uint64_t status = nodes_ask(nodes, 0, OP_STATUS);
-    assert_says(nodes, status, "this node rejects new values: 64 MiB are needed. Writes");
+    assert_says(nodes, status, "this node rejects new values: 64 MiB are needed. Free");
     uint64_t gone = nodes_delete(nodes, 0, "k");
     assert_int_equal(nodes_await(nodes, gone, 100)->reply.result.status, CS_DELETED);
     replica_on_space(nodes->node[0].replica, NULL);

@@ -2,6 +2,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "etcd/api/call.h"
+#include "etcd/api/handlers.h"
 #include "etcd/file/export_thread.h"
 #include "wire/cluster.h"
 
@@ -17,7 +18,7 @@ struct etcd *etcd_new(void *zmq_context,
         .settings = settings,
         .progress = progress,
         .security = settings_security(settings),
-        .counters = counters_new(),
+        .counters = counters_new(ETCD_METHODS, ETCD_METHOD_COUNT),
         .started_s = clock_wall_s(),
         .member_id =
             cluster_member_id(view_of_text(settings->nodes[settings->node_index].name)),
