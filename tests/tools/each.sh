@@ -19,8 +19,17 @@ fi
 choose_scratch
 logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
-# Those in the background do not hear Ctrl-C themselves.
-trap 'trap "" HUP INT TERM; kill $(jobs -p) 2>/dev/null; wait; exit 130' HUP INT TERM
+# Those in the background do not hear Ctrl-C themselves. `wait` would return at once if a second
+# signal is already pending, so this polls.
+# shellcheck disable=SC2317 # the traps call it
+end_jobs() {
+    trap '' HUP INT TERM
+    # shellcheck disable=SC2046 # a list of pids
+    kill $(jobs -p) 2>/dev/null
+    while [ -n "$(jobs -pr)" ]; do sleep 0.02; done
+    exit 130
+}
+trap end_jobs HUP INT TERM
 counts=$logs/counts # a line a program: passed failed
 
 # run PROGRAM LOG: one line about it, or several in one piece; the counts.
@@ -31,7 +40,7 @@ run() {
     [[ $program == tests/system/*/* ]] && name=$(basename "${program%/*}")/$name
     local -x TEST_LOGS=$failures/${name//\//-}-${logs##*.}
     timeout -k 10 "$limit_s" "${command[@]}" </dev/null >"$log" 2>&1 &
-    trap "trap '' HUP INT TERM; kill $! 2>/dev/null; wait; exit" HUP INT TERM
+    trap end_jobs HUP INT TERM
     wait $!
     code=$?
     read -r passed failed < <(awk -f "$tools/count.awk" "$log")
