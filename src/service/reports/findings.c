@@ -45,7 +45,7 @@ uint32_t findings_write_warnings(const struct overview *overview,
     uint32_t count = 0;
     json_open_array(json, "warnings");
     for (const char *name, *text; warning_kinds_next(&warnings, &name, &text);) {
-        struct error message;
+        struct error message = {0};
         (void)error_set(&message, "%s", text);
         for (const struct log_term *at = glossary; at != NULL && at->term != NULL; at++) {
             if (log_has_term(text, strlen(text), at->term)) {
@@ -197,7 +197,7 @@ static void write_links(const struct overview *overview, struct json *json)
         MEMBER_SET_FOREACH(other, overview->cuts[seat])
         {
             uint32_t ends = 1u << seat | 1u << other;
-            struct error text;
+            struct error text = {0};
             (void)error_set(&text, WARNING_LINK, replica_name(replica, seat),
                             replica_name(replica, other));
             if ((ends & own) == 0 || (ends & stated) == 0) {
