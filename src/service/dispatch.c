@@ -27,27 +27,25 @@ static void describe(const struct service *service, struct security_stats *out)
         &service->peer_reports, replica_settings_of(service->replica)->core.seat);
 }
 
-/* Appends this node's own warnings, which the log and the peers both get. Returns their number. */
-static uint32_t collect_warnings(const struct service *service, struct cs_buffer *out)
+/* Appends this node's own warnings, which the log and the peers both get. */
+static void collect_warnings(const struct service *service, struct cs_buffer *out)
 {
     struct security_stats stats = {0};
     describe(service, &stats);
-    return warnings_collect(service->replica, &service->settings, &stats, out);
+    (void)warnings_collect(service->replica, &service->settings, &stats, out);
 }
 
 /* For the log. A wrong clock shows only beside the peers' reports, so it is added separately. */
-uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out)
+void service_collect_warnings(const struct service *service, struct cs_buffer *out)
 {
     struct overview overview;
     struct error clocks;
-    uint32_t count = collect_warnings(service, out);
+    collect_warnings(service, out);
     overview_take(&service->peer_reports, (struct cs_view){0}, true, &overview);
-    if (!overview_explain_clocks(&overview, &clocks)) {
-        return count;
+    if (overview_explain_clocks(&overview, &clocks)) {
+        buffer_append(out, "clock", sizeof "clock");
+        buffer_append(out, clocks.text, strlen(clocks.text) + 1);
     }
-    buffer_append(out, "clock", sizeof "clock");
-    buffer_append(out, clocks.text, strlen(clocks.text) + 1);
-    return count + 1;
 }
 
 /*
@@ -57,7 +55,7 @@ uint32_t service_collect_warnings(const struct service *service, struct cs_buffe
 void dispatch_report_to_peers(struct service *service)
 {
     struct cs_buffer warnings = {0};
-    (void)collect_warnings(service, &warnings);
+    collect_warnings(service, &warnings);
     peer_reports_send(&service->peer_reports, view_of_buffer(&warnings));
     buffer_fini(&warnings);
     struct overview overview;

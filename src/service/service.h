@@ -164,9 +164,9 @@ cs_slot service_shown_slot(const struct service *service);
 
 /*
  * For the log: appends the name and the text of each warning of the status, and of its finding on
- * clocks, with NULs. Returns their number.
+ * clocks, with NULs.
  */
-uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out);
+void service_collect_warnings(const struct service *service, struct cs_buffer *out);
 /* If callers can cause the warning of this name, appends a log field with the likeliest one. */
 void service_blame(const struct service *service,
                    const char *warning,

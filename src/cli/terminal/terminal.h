@@ -1,6 +1,5 @@
 /*
- * terminal.h - what a person gets and a pipe does not: color, wrapped lines and units. table.h adds
- * tables.
+ * terminal.h - color, wrapped lines and units for a terminal. table.h adds tables.
  *
  * Text from users and nodes must be escaped or masked (base/escape.h) before it comes here. The
  * only control sequences in a text are then those of terminal_paint().

@@ -55,7 +55,7 @@ void warning_log_update(struct warning_log *logged,
     }
     logged->next_ms = now_ms + EVERY_MS;
     struct cs_buffer list = {0};
-    (void)service_collect_warnings(service, &list);
+    service_collect_warnings(service, &list);
     struct cs_view rest = view_of_buffer(&list);
     for (const char *name, *text; warning_kinds_next(&rest, &name, &text);) {
         struct seen_warning *seen = note(logged, name, now_ms);
