@@ -14,6 +14,7 @@
 #include "config/transport.h"
 #include "crypto/keyring.h"
 #include "front/rest/rest.h"
+#include "handshake/peer_tcp.h"
 #include "handshake/preauth_limit.h"
 #include "limits/memory.h"
 #include "limits/socket_memory.h"
@@ -303,6 +304,7 @@ static int serve(const struct settings *settings, const char *version)
                             sizeof error.text);
         exit_now(fail(&error, ENGINE_EXIT_OS_ERROR));
     }
+    peer_tcp_tune_dialers();
     void *context = resources_open_context(needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL && self_test_libzmq(context, &error)) {

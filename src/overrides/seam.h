@@ -36,7 +36,7 @@ int seam_accept_client(int descriptor, struct sockaddr_storage *out_address);
  * of recv() on any thread fail with EAGAIN, as for a connection that the inbox has paused.
  */
 void seam_begin_test(void);
-/* Names one of listen(), accept4() and recv() that no thread has called in the test, or is NULL. */
+/* Names one of listen(), connect(), accept4() and recv() that the test has not seen, or is NULL. */
 const char *seam_end_test(void);
 
 #endif

@@ -82,13 +82,17 @@ uint32_t round_trips_longest_ms(const struct paxos_core *core, uint32_t seats)
 
 /* ---- markers (A11) ---- */
 
+// Releases 0.8.0 and 0.9.0 test a link's MTU with markers that have this bit. They take a reply
+// that is late or lost for a sign of a wrong MTU, so it must not queue behind entries.
+#define ROUND_OF_MTU_TEST (PAXOS_ROUND_MARKER >> 1)
+
 bool paxos_is_urgent(const struct paxos_message *message)
 {
     uint64_t round = message->type == PAXOS_HEARTBEAT ? message->heartbeat.round
                      : message->type == PAXOS_HEARTBEAT_REPLY
                          ? message->heartbeat_reply.round
                          : PAXOS_ROUND_MARKER;
-    return (round & PAXOS_ROUND_MARKER) == 0;
+    return (round & PAXOS_ROUND_MARKER) == 0 || (round & ROUND_OF_MTU_TEST) != 0;
 }
 
 bool paxos_is_drained(const struct paxos_core *core, uint32_t seat, uint64_t since_ms)

@@ -14,7 +14,7 @@
 
 #include "base/bytes.h"
 
-enum { NODE_REPORT_FRAME_BYTES_MAX = 512 }; // so that it passes a link with a wrong MTU
+enum { NODE_REPORT_FRAME_BYTES_MAX = 512 }; // so that it fits into one packet
 
 // Times stay below this, so that their differences fit a signed integer, even in microseconds.
 #define NODE_REPORT_MS_MAX ((uint64_t)1 << 50)

@@ -2,7 +2,6 @@
 
 #include "base/extremes.h"
 #include "paxos/member.h"
-#include "replica/mtu_probe.h"
 
 enum {
     RETRANSMIT_MS = 200, // Linux's shortest timeout; it doubles with each attempt
@@ -40,19 +39,6 @@ void connections_cut(struct sim_connections *connections,
     }
 }
 
-void connections_narrow(struct sim_connections *connections,
-                        uint32_t index,
-                        uint32_t others,
-                        enum ways ways)
-{
-    for (uint32_t i = 0; i < NODES_MAX; i++) {
-        if (mask_has(others, i)) {
-            connections->directions[index][i].is_narrow |= (ways & WAY_OUT) != 0;
-            connections->directions[i][index].is_narrow |= (ways & WAY_IN) != 0;
-        }
-    }
-}
-
 void connections_heal(struct sim_connections *connections)
 {
     TRACE(connections->machines->world, NULL, "the links heal");
@@ -60,7 +46,6 @@ void connections_heal(struct sim_connections *connections)
         for (uint32_t to = 0; to < NODES_MAX; to++) {
             struct direction *direction = &connections->directions[from][to];
             direction->outage = (struct outage){0};
-            direction->is_narrow = false;
             direction->bytes_per_s = 0;
         }
     }
@@ -116,15 +101,6 @@ uint64_t connections_transmit(struct sim_connections *connections,
         return NEVER;
     }
     uint64_t sent_us = larger(world->now_us, connection->busy_until_us);
-    if (bytes > MTU_BYTES && direction->is_narrow) {
-        uint64_t blocked_us =
-            random_between(&connections->random, UNACKED_MS * MS, 2 * SECOND);
-        connections->lost_us = connections->lost_us != 0 ? connections->lost_us : sent_us;
-        TRACE(world, NULL, "n%u to n%u is blocked by %zu bytes, urgent=%d", from, to,
-              bytes, is_urgent);
-        return block(connection,
-                     sent_us + (connections->closes_at_once ? 1 : blocked_us));
-    }
     uint64_t left_us =
         find_passage_us(find_outage(connections, from, to, is_urgent), sent_us);
     if (left_us == NEVER) {
@@ -135,7 +111,7 @@ uint64_t connections_transmit(struct sim_connections *connections,
     if (!back->is_of_port && find_passage_us(back, left_us) == NEVER) {
         connection->until_us = smaller(connection->until_us, left_us + UNACKED_MS * MS);
     }
-    if (bytes > MTU_BYTES && direction->bytes_per_s != 0 && !is_urgent) {
+    if (direction->bytes_per_s != 0 && !is_urgent) {
         left_us += bytes * SECOND / direction->bytes_per_s;
     }
     connection->busy_until_us = left_us;
@@ -197,9 +173,6 @@ static void tend_link(struct sim_connections *connections, uint32_t from, uint32
         return;
     }
     replica_on_peer_lost(replica, to, connections->machines->world->now_us / MS);
-    if (!connections->skips_tests) {
-        mtu_probe_note_closed(replica, to);
-    }
 }
 
 void connections_turn(struct sim_connections *connections)

@@ -11,10 +11,7 @@
 
 #include "sim/machines.h"
 
-enum {
-    MTU_BYTES = 1400,
-    RECONNECTED_MS = 2700, // from the end of an outage until all connections work
-};
+enum { RECONNECTED_MS = 2700 }; // from the end of an outage until all connections work
 
 enum ways { WAY_OUT = 1, WAY_IN = 2, WAYS_BOTH = WAY_OUT | WAY_IN };
 
@@ -37,8 +34,7 @@ struct sim_connection {
 
 struct direction {
     struct outage outage;
-    bool is_narrow;                       // it loses frames above MTU_BYTES
-    uint64_t bytes_per_s;                 // of such frames; 0: no limit
+    uint64_t bytes_per_s;                 // of all frames but heartbeats; 0: no limit
     struct sim_connection connections[2]; // by is_urgent
 };
 
@@ -46,9 +42,6 @@ struct sim_connections {
     struct machines *machines;
     struct random random;
     struct direction directions[NODES_MAX][NODES_MAX]; // from, to
-    bool closes_at_once; // after a large frame, so that hardly more is lost
-    bool skips_tests;    // a closed connection starts no test of its link (E11)
-    uint64_t lost_us;    // when the first large frame was lost; 0: none yet
 };
 
 void connections_init(struct sim_connections *connections, struct machines *machines);
@@ -61,16 +54,12 @@ uint64_t connections_transmit(struct sim_connections *connections,
 /* Before each turn of the machines: closes and opens connections, and tells the replicas. */
 void connections_turn(struct sim_connections *connections);
 
-/* These strike the links between a machine and those in the mask. */
+/* Strikes the links between a machine and those in the mask. */
 void connections_cut(struct sim_connections *connections,
                      uint32_t index,
                      uint32_t others,
                      enum ways ways,
                      const struct outage *outage);
-void connections_narrow(struct sim_connections *connections,
-                        uint32_t index,
-                        uint32_t others,
-                        enum ways ways);
 /* Ends all outages and limits. */
 void connections_heal(struct sim_connections *connections);
 

@@ -14,11 +14,10 @@
 
 enum {
     FORMED_MS = 5000,
-    WARM_MS = 3500,        // until each holder has its lease
-    FAULT_MS = 14000,      // longer than a lease, and than a cut of E11
-    ALL_NARROW_MS = 28000, // a lease must also outlast what follows such a cut
-    SETTLE_MS = 1000,      // for a lost write, once its connection works again
-    SERVED_MS = 20000,     // for the clients, after the fault
+    WARM_MS = 3500,    // until each holder has its lease
+    FAULT_MS = 14000,  // longer than a lease
+    SETTLE_MS = 1000,  // for a lost write, once its connection works again
+    SERVED_MS = 20000, // for the clients, after the fault
     // For an event. A node notices a cut in a second, and keeps its watches for three more (K9).
     EVENT_MS = 6000,
     SHAKY_EVENT_MS = 10000, // on a link that works at times, or for some frames
@@ -40,10 +39,8 @@ enum fault {
     FROZEN_LEADER,
     KILLED_LEADER,
     LEADER_OFF,
-    FULL_DISK,    // of the leader or a follower
-    STUCK_DISK,   // of a follower
-    NARROW_LINKS, // that link, or all links of a node
-    ALL_NARROW,
+    FULL_DISK,  // of the leader or a follower
+    STUCK_DISK, // of a follower
     FAULTS,
 };
 
@@ -52,9 +49,9 @@ _Static_assert((int)FAULTS <= (int)STATS_FAULTS_MAX, "each one is counted");
 const char *outages_name(uint32_t fault)
 {
     static const char *const NAMES[FAULTS] = {
-        "cut-link",    "only-heartbeats", "short-outages", "flapping",   "isolated-node",
-        "deaf-leader", "frozen-leader",   "killed-leader", "leader-off", "full-disk",
-        "stuck-disk",  "narrow-links",    "all-narrow"};
+        "cut-link",      "only-heartbeats", "short-outages", "flapping",
+        "isolated-node", "deaf-leader",     "frozen-leader", "killed-leader",
+        "leader-off",    "full-disk",       "stuck-disk"};
     return fault < FAULTS ? NAMES[fault] : NULL;
 }
 
@@ -116,23 +113,13 @@ static uint32_t find_leader(const struct outages *self)
     return self->machines.count;
 }
 
-/*
- * If all links are narrow, a large put can take its node out for good, as that cannot catch up. So
- * a majority remains only if one follower gets them all. mtu.c judges a put at the leader.
- */
 static void put_large(struct outages *self)
 {
-    uint32_t node = self->fault == ALL_NARROW
-                        ? self->follower
-                        : (uint32_t)random_below(&self->random, self->machines.count);
+    uint32_t node = (uint32_t)random_below(&self->random, self->machines.count);
     TRACE(self->world, NULL, "a large put at n%u", node);
     go_clients_put(&self->clients, node, LARGE_BYTES);
-    if (is_of_disk(self->fault)) {
-        go_clients_get(&self->clients, node);
-        self->next_large_us += random_between(&self->random, MS, 2 * MS) * BULK_MS;
-    } else {
-        self->next_large_us += random_between(&self->random, 8 * SECOND, 24 * SECOND);
-    }
+    go_clients_get(&self->clients, node);
+    self->next_large_us += random_between(&self->random, MS, 2 * MS) * BULK_MS;
 }
 
 static void turn(struct outages *self)
@@ -226,13 +213,8 @@ static void strike(struct outages *self, uint32_t leader, uint64_t end_us)
     } else if (self->fault == STUCK_DISK) {
         machine_impair(&self->machines.at[follower], MACHINE_STUCK);
         self->sync_began_us = random_permille(&self->random, 700) ? now_us : 0;
-    } else if (self->fault == NARROW_LINKS) {
-        connections_narrow(connections, node, others, ways);
     }
-    for (uint32_t i = 0; self->fault == ALL_NARROW && i < self->machines.count; i++) {
-        connections_narrow(connections, i, UINT32_MAX, WAYS_BOTH);
-    }
-    self->next_large_us = self->fault >= FULL_DISK ? now_us : NEVER;
+    self->next_large_us = is_of_disk(self->fault) ? now_us : NEVER;
 }
 
 /* ---- the phases ---- */
@@ -262,7 +244,7 @@ static void form(struct outages *self)
 static void draw_clients(struct outages *self)
 {
     struct random *random = &self->random;
-    bool is_busy = random_permille(random, 300) || self->fault == ALL_NARROW;
+    bool is_busy = random_permille(random, 300);
     uint32_t holder_count = (uint32_t)random_between(random, 1, GO_HOLDERS_MAX);
     go_clients_init(&self->clients, &self->machines, holder_count, random);
     self->writers = is_busy ? UINT32_MAX : (uint32_t)random_draw(random);
@@ -316,10 +298,8 @@ static void play(struct outages *self)
     if (world->violation.is_found) {
         return;
     }
-    uint64_t end_us =
-        world->now_us + (self->fault == ALL_NARROW ? ALL_NARROW_MS : FAULT_MS) * MS;
-    bool is_shaky = self->fault == ONLY_HEARTBEATS || self->fault == FLAPPING ||
-                    self->fault >= NARROW_LINKS;
+    uint64_t end_us = world->now_us + FAULT_MS * MS;
+    bool is_shaky = self->fault == ONLY_HEARTBEATS || self->fault == FLAPPING;
     self->clients.fault = outages_name(self->fault);
     self->clients.event_us = (is_shaky ? SHAKY_EVENT_MS : EVENT_MS) * MS;
     self->clients.has_sound_links = is_of_disk(self->fault);

@@ -22,7 +22,6 @@ enum {
     REQUEST_MS = 400,    // between the requests to one node
     TIMEOUT_MS = 2000,
     SMALL_BYTES = 8,
-    LARGE_BYTES = 3000,
     STATUS_BYTES = 16 * 1024,
 };
 
@@ -30,7 +29,6 @@ enum fault {
     CUT_LINK,
     CUT_LINKS,       // several of one node
     ONLY_HEARTBEATS, // pass one link
-    NARROW_LINK,     // of the leader, and a large put reveals it
     KILLED,
     FROZEN,
     RESTARTED,
@@ -104,7 +102,7 @@ static void
 ask(struct tolerance *self, uint32_t index, enum ticket kind, size_t value_bytes)
 {
     static const uint32_t OPERATIONS[] = {OP_STATUS, OP_PUT, OP_GET};
-    static const uint8_t VALUE[LARGE_BYTES];
+    static const uint8_t VALUE[SMALL_BYTES];
     struct request request = {
         .ticket = ++self->ticket_count * TICKET_KINDS + kind,
         .command.op = {.number = OPERATIONS[kind],
@@ -193,16 +191,6 @@ static void strike_link(struct tolerance *self, enum fault fault, uint32_t node)
     note_cuts(self, node, others);
 }
 
-static void narrow_link(struct tolerance *self, uint32_t node)
-{
-    uint32_t leader = replica_view(self->machines.at[node].replica)->leader_seat;
-    if (leader != NO_SEAT && leader != node) {
-        connections_narrow(&self->connections, node, 1u << leader, WAYS_BOTH);
-        note_cuts(self, node, 1u << leader);
-        ask(self, leader, TICKET_PUT, LARGE_BYTES);
-    }
-}
-
 static void strike(struct tolerance *self)
 {
     enum fault fault = (enum fault)random_below(&self->random, FAULTS);
@@ -212,8 +200,6 @@ static void strike(struct tolerance *self)
     self->kinds |= 1u << fault;
     if (fault <= ONLY_HEARTBEATS) {
         strike_link(self, fault, node);
-    } else if (fault == NARROW_LINK) {
-        narrow_link(self, node);
     } else if (fault == KILLED) {
         machine_kill(machine, NEVER);
     } else if (fault == FROZEN) {
@@ -270,8 +256,8 @@ judge_link(struct tolerance *self, uint32_t index, uint32_t one, uint32_t other)
     bool is_cut = mask_has(self->cuts[one], other);
     uint32_t ends = 1u << one | 1u << other;
     // Beside other faults, a node may not get far enough in its start to send heartbeats.
-    bool sees_ends = (ends & (self->cuts[index] | 1u << index)) == 0 &&
-                     self->kinds < 1u << NARROW_LINK;
+    bool sees_ends =
+        (ends & (self->cuts[index] | 1u << index)) == 0 && self->kinds < 1u << KILLED;
     if (is_named ? !is_cut : is_cut && sees_ends) {
         FAIL(self, "H5", "the link of n%u and n%u is %s, but n%u has %s", one, other,
              is_cut ? "cut" : "sound", index, summary_of(self, index));

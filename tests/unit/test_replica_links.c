@@ -2,6 +2,12 @@
 #include "unit/support/links_rig.h"
 #include "wire/txn.h"
 
+static void close_connection(void)
+{
+    replica_on_peer_lost(rig.nodes->node[rig.follower].replica, rig.leader,
+                         rig.nodes->now_ms);
+}
+
 /* ---- a follower that is cut off ---- */
 
 static void a_follower_refuses_within_2_s_while_its_peer_has_the_leader(void **state)
@@ -76,7 +82,7 @@ static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void *
     (void)state;
     rig.loses_forwards = rig.loses_markers = true;
     uint64_t lost = send_to(rig.follower, put_of(1));
-    mtu_probe_note_closed(rig.nodes->node[rig.follower].replica, rig.leader);
+    close_connection();
     nodes_run(rig.nodes, 1900);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
 
@@ -292,118 +298,34 @@ static void a_slow_write_is_repeated_but_applied_once(void **state)
     nodes_run(rig.nodes, 800);
     hold_disks(false);
     assert_int_equal(await(put, 100), CS_CREATED);
-    assert_int_equal(rig.large_forwards, 2);
+    assert_in_range(rig.large_forwards, 2, 6);
     assert_int_equal(count_writes(), 1);
 }
 
-static void a_large_write_is_refused_after_its_second_loss(void **state)
+static void a_slow_write_of_200_kb_is_sent_only_once(void **state)
 {
     (void)state;
-    rig.bytes_max = PACKET_BYTES;
-    uint64_t large = send_to(rig.follower, put_of(LARGE_BYTES));
-    nodes_run(rig.nodes, 2000);
-    assert_int_equal(rig.large_forwards, 2);
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
-    assert_int_equal(await(large, 20), CS_NO_LEADER);
-    assert_int_equal(rig.large_forwards, 2);
-    assert_int_equal(count_writes(), 1);
+    hold_disks(true);
+    uint64_t put = send_to(rig.follower, put_of(HUGE_BYTES));
+    nodes_run(rig.nodes, 2500);
+    hold_disks(false);
+    assert_int_equal(await(put, 100), CS_CREATED);
+    assert_int_equal(rig.large_forwards, 1);
 }
 
-static void a_large_write_is_repeated_again_once_its_link_passes_a_test(void **state)
+static void a_large_write_is_repeated_soon_after_each_closed_connection(void **state)
 {
     (void)state;
-    rig.bytes_max = PACKET_BYTES;
-    uint64_t large = send_to(rig.follower, put_of(LARGE_BYTES));
-    nodes_run(rig.nodes, 2000);
-    rig.bytes_max = 0;
-    rig.nodes->node[rig.follower].replica->paths[rig.leader].passed_ms =
-        rig.nodes->now_ms;
-    assert_int_equal(await(large, 300), CS_CREATED);
-    assert_int_equal(count_writes(), 1);
-}
-
-static void a_link_that_is_losing_large_frames_gets_only_small_writes(void **state)
-{
-    (void)state;
-    rig.nodes->node[rig.follower].replica->paths[rig.leader] =
-        (struct mtu_path){.losses = 1, .closed_ms = rig.nodes->now_ms};
-    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 1), CS_NO_LEADER);
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
-    assert_int_equal(rig.large_forwards, 0);
-    nodes_run(rig.nodes, 3000);
-    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 20), CS_UPDATED);
-}
-
-static void small_writes_make_no_large_frame_on_a_losing_link(void **state)
-{
-    (void)state;
-    uint64_t tickets[40];
-    rig.nodes->node[rig.follower].replica->paths[rig.leader] =
-        (struct mtu_path){.losses = 1, .closed_ms = rig.nodes->now_ms};
-    for (size_t i = 0; i < 40; i++) {
-        struct request put = put_of(80);
-        put.ticket = tickets[i] = ++rig.nodes->last_ticket;
-        put.timeout_ms = TIMEOUT_MS;
-        nodes_request(rig.nodes, rig.follower, &put);
+    rig.loses_forwards = true;
+    uint64_t put = send_to(rig.follower, put_of(HUGE_BYTES));
+    for (uint32_t sent_count = 1; sent_count <= 3; sent_count++) {
+        nodes_run(rig.nodes, 700);
+        assert_int_equal(rig.large_forwards, sent_count);
+        close_connection();
     }
-    assert_int_equal(await(tickets[0], 20), CS_CREATED);
-    assert_int_equal(await(tickets[39], 1), CS_NO_LEADER);
-    assert_int_equal(rig.large_forwards, 0);
-}
-
-static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
-{
-    struct cs_buffer copy = {0};
-    buffer_append(&copy, frame.data, frame.bytes);
-    rig.nodes->node[rig.follower].replica->callbacks.send_peer(context, seat, &copy);
-    buffer_fini(&copy);
-}
-
-/* A node tests its links only if it has a connection for heartbeats. */
-static void begin_test_of_link(void)
-{
-    struct replica *follower = rig.nodes->node[rig.follower].replica;
-    follower->callbacks.send_urgent = send_urgent;
-    mtu_probe_note_closed(follower, rig.leader);
-    assert_true(mtu_probe_is_deciding(follower, rig.leader));
-}
-
-static void a_cut_lapses_after_10_s_although_large_frames_are_still_lost(void **state)
-{
-    (void)state;
-    const struct replica *follower = rig.nodes->node[rig.follower].replica;
-    rig.bytes_max = PACKET_BYTES;
-    rig.has_sound_link = true;
-    begin_test_of_link();
-    nodes_run(rig.nodes, 9000);
-    assert_false(mask_has(follower->view.heard_mask, rig.leader));
-    nodes_run(rig.nodes, 2000);
-    assert_true(mask_has(follower->view.heard_mask, rig.leader));
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 500), CS_CREATED);
-}
-
-static void a_large_write_waits_for_the_verdict_of_a_test(void **state)
-{
-    (void)state;
-    begin_test_of_link();
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
-    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 300), CS_UPDATED);
-
-    rig.bytes_max = PACKET_BYTES;
-    rig.large_forwards = 0;
-    begin_test_of_link();
-    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 500),
-                     CS_NO_LEADER);
-    assert_int_equal(rig.large_forwards, 0);
-}
-
-static void a_large_write_does_not_wait_for_a_test_that_no_quorum_can_spare(void **state)
-{
-    (void)state;
-    nodes_kill(rig.nodes, rig.other);
-    nodes_run(rig.nodes, 1000);
-    begin_test_of_link();
-    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 300), CS_CREATED);
+    rig.loses_forwards = false;
+    assert_int_equal(await(put, 700), CS_CREATED);
+    assert_int_equal(count_writes(), 1);
 }
 
 static void a_cancelled_write_that_was_lost_stays_lost(void **state)
@@ -471,13 +393,8 @@ int main(void)
         TEST(a_write_that_timed_out_settles_no_later_one),
         TEST(writes_of_one_frame_do_not_settle_each_other),
         TEST(a_slow_write_is_repeated_but_applied_once),
-        TEST(a_large_write_is_refused_after_its_second_loss),
-        TEST(a_large_write_is_repeated_again_once_its_link_passes_a_test),
-        TEST(a_link_that_is_losing_large_frames_gets_only_small_writes),
-        TEST(small_writes_make_no_large_frame_on_a_losing_link),
-        TEST(a_cut_lapses_after_10_s_although_large_frames_are_still_lost),
-        TEST(a_large_write_waits_for_the_verdict_of_a_test),
-        TEST(a_large_write_does_not_wait_for_a_test_that_no_quorum_can_spare),
+        TEST(a_slow_write_of_200_kb_is_sent_only_once),
+        TEST(a_large_write_is_repeated_soon_after_each_closed_connection),
         TEST(a_cancelled_write_that_was_lost_stays_lost),
         TEST(a_txn_that_is_cancelled_before_it_is_lost_stays_lost),
     };

@@ -320,7 +320,7 @@ static void drain_lost_peers(struct engine *engine)
 {
     uint32_t seat = 0;
     while (peers_receive_lost(engine->peers, &seat)) {
-        peer_discovery_note_lost(engine, seat, clock_now_ms());
+        replica_on_peer_lost(engine->replica, seat, clock_now_ms());
     }
 }
 

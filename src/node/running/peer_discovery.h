@@ -20,7 +20,6 @@ struct peer_discovery { // all zero at first
     uint64_t missed_ms; // when the last one was added
     uint64_t ask_at_ms;
     bool is_foreign_logged;
-    uint32_t lossy; // mask of the peers whose links are logged as lossy (E11)
 };
 
 void peer_discovery_fini(struct peer_discovery *discovery);
@@ -36,7 +35,5 @@ void peer_discovery_take_reply(struct engine *engine,
 
 /* Call it after each peers_reconnect(). */
 void peer_discovery_tick(struct engine *engine, uint64_t now_ms);
-/* The connection to this peer has closed. */
-void peer_discovery_note_lost(struct engine *engine, uint32_t seat, uint64_t now_ms);
 
 #endif

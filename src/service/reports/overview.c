@@ -55,7 +55,7 @@ static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unr
     }
     const struct link_map map = peer_reports_map_links(reports, 0);
     sound &= map.running;
-    // Behind a wrong MTU a follower may be ready, but the next large write does not reach it.
+    // A follower whose link carries only heartbeats may be ready, but gets no further write.
     sound &= view->leader_seat != NO_SEAT ? ~map.cuts[view->leader_seat] : UINT32_MAX;
     uint32_t fatal_count = PAXOS_MEMBERS_MAX;
     for (uint32_t lost = 0; lost <= sound; lost++) {

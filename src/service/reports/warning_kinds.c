@@ -26,7 +26,7 @@ static const struct {
     {"learner_memory", "more data than the memory limit allows"},
     {"level_passed", "a cluster/max-level that the cluster has passed"},
     {"memory", "little free memory"},
-    {"mtu", "a link that loses large packets"},
+    {"mtu", "a link that loses large packets"}, // from nodes up to 0.9.0
     {"open_files", "nearly reached the limit of open files"},
     {"other_release", "rejected messages of another release"},
     {"page_cache", "a file system without direct I/O"},

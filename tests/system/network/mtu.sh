@@ -1,34 +1,48 @@
 #!/usr/bin/env bash
 # needs: root
-# The path to or from the leader loses large packets, as behind a wrong MTU. The other nodes take
-# writes, the log and the status name the cause, and the node returns once the path heals (E11).
-# shellcheck source=tests/system/network/lib.sh
-. "$(dirname "$0")/lib.sh"
+# All links lose packets above 1,280 bytes without an ICMP reply, as a tunnel with a wrong MTU does.
+# The nodes send no such packet, whichever end of a connection runs release 0.9.0.
+# shellcheck source=tests/system/network/lib_routed.sh
+. "$(dirname "$0")/lib_routed.sh"
+earlier=${EARLIER:-$("$here/../released/build.sh" 0552375)} || exit 1
 
-head -c 4000 /dev/zero >"$work/value"
-takes_write() { [[ $(code -T "$work/value" "$(url "$1")/key?timeout=1s") = 20? ]]; }
-warns() { get "$1" -/status | grep -q 'loses large ones.*MTU'; }
+head -c 300000 /dev/urandom >"$work/value"
+has_value() { curl -sS -m 10 "$(url "$1")/$2" | cmp -s - "$work/value"; } # NODE KEY
 
-# With daddr only the forwarded writes of one follower are lost, so the leader has nothing pending.
-for side in saddr daddr; do
-    bad=$(find_leader)
-    good=$(((bad + 1) % 3))
-    sender=$good
-    nft "add rule ip links input ip $side $(host "$bad") meta length > 1400 drop"
-    began=$(now_ms)
-    [ $side = saddr ] && sender=$bad
-    takes_write "$sender"
-    is "$side: the fault stops a write" 1 $?
-    until_true 30 takes_write "$good"
-    below "$side: ms until a healthy node takes writes" 10000 $(($(now_ms) - began))
-    until_true 30 warns "$sender"
-    is "$side: the status names the MTU" 0 $?
-    until_true 10 grep -q 'event=peer_mtu .*MTU' "$work/node-$sender.log"
-    is "$side: so does the log" 0 $?
+write_everywhere() { # WHAT
+    local i
+    for i in 0 1 2; do
+        is "$1: n$i takes a large value" created "$(insist "$(url $i)/key$i" -T "$work/value")"
+        until_true 10 has_value $(((i + 1) % 3)) "key$i"
+        is "$1: the next node has it" 0 $?
+    done
+}
 
-    nft flush chain ip links input
-    until_true 30 takes_write "$bad" && until_true 30 same_digests
-    is "$side: the node serves again once the path has healed" 0 $?
-    until_true 70 eval '! warns 0 && ! warns 1 && ! warns 2'
-    is "$side: the warnings end" 0 $?
+drop 'meta length > 1280'
+for family in ip ip6; do
+    form_cluster "$earlier"
+    is "$family: the cluster forms under a leader of 0.9.0" 0 $?
+    write_everywhere "$family"
 done
+
+use_secret
+form_cluster
+is "a secure cluster forms" 0 $?
+write_everywhere secure
+
+# More than one file of the log, so that the others no longer have its beginning.
+kill_nine 2
+head -c 1000000 /dev/zero >"$work/filler"
+for i in $(seq 44); do insist "$(url 0)/filler" -T "$work/filler" >/dev/null; done
+is_compacted() { code "$(url "$1")/-/snapshot" >/dev/null && ! get "$1" -/status | grep -q '"log_first_slot":1,'; }
+until_true 30 is_compacted 0 && until_true 30 is_compacted 1
+is "the others compact their logs" 0 $?
+start_routed 2
+until_true 30 is_ready 2 && until_true 30 same_digests
+is "a node catches up" 0 $?
+is "from a snapshot" 1 "$(count_logged snapshot_loaded)"
+is "no packet was too large" 0 "$(dropped_count)"
+
+drop 'meta length > 1279'
+code "$(url 0)/key0?timeout=100ms" -T "$work/value" >/dev/null
+is "a smaller path is not covered, so the rule does see the packets" 1 $(($(dropped_count) > 0))

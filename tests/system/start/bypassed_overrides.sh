@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A node refuses to start with a libzmq that bypasses the program's listen(), accept4() or recv().
+# A node refuses to start with a libzmq that bypasses the program's listen(), connect(), accept4() or recv().
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
@@ -22,7 +22,7 @@ refuses() { # OLD NEW [NAME=VALUE...]
 copy_library recv read
 refuses recv read
 
-# libc has no other names for accept4() and listen(), so a second library supplies them.
+# libc has no other names for the other three, so a second library supplies them.
 "${CC:-gcc}" -shared -fPIC -o direct.so -x c - <<'END'
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -34,7 +34,13 @@ int opens(int listener, int backlog)
 {
     return syscall(SYS_listen, listener, backlog);
 }
+int dials(int socket, void *address, unsigned bytes)
+{
+    return syscall(SYS_connect, socket, address, bytes);
+}
 END
+copy_library connect dials
+refuses connect dials LD_PRELOAD="$work/direct.so"
 copy_library accept4 direct
 refuses accept4 direct LD_PRELOAD="$work/direct.so"
 copy_library listen opens

@@ -11,7 +11,12 @@
 
 #include <cmocka.h>
 
-enum { LARGE_BYTES = 3000, PACKET_BYTES = 1400, TIMEOUT_MS = 7000 };
+enum {
+    LARGE_BYTES = 3000,
+    HUGE_BYTES = 200 * 1000,
+    PACKET_BYTES = 1400,
+    TIMEOUT_MS = 7000
+};
 
 static struct {
     struct nodes *nodes;
@@ -22,8 +27,6 @@ static struct {
     bool loses_forwards; // of the follower
     bool loses_markers;  // which take the same connection
     size_t bytes_max;    // larger frames from and to the follower are lost; 0: no limit
-    bool has_sound_link; // that limit spares the link to the other follower
-    bool is_blocked;     // by a lost test frame: the marker behind it is lost too
     uint32_t large_forwards;
     struct cs_buffer lost; // the first FORWARD frame that was lost
 } rig;
@@ -43,11 +46,9 @@ static inline bool passes(void *context, const struct nodes_frame *frame)
     bool is_leader = frame->from == rig.leader || frame->to == rig.leader;
     bool is_forward = frame->kind == WIRE_FORWARD;
     bool is_lost =
-        rig.is_blocked || (rig.is_cut && is_follower && is_leader) ||
-        (rig.loses_forwards && is_forward) || (rig.loses_markers && is_marker(frame)) ||
-        (rig.bytes_max > 0 && is_follower && (is_leader || !rig.has_sound_link) &&
-         frame->bytes.bytes > rig.bytes_max);
-    rig.is_blocked = is_lost && frame->kind == WIRE_REFUSED;
+        (rig.is_cut && is_follower && is_leader) || (rig.loses_forwards && is_forward) ||
+        (rig.loses_markers && is_marker(frame)) ||
+        (rig.bytes_max > 0 && is_follower && frame->bytes.bytes > rig.bytes_max);
     rig.large_forwards += is_forward && frame->bytes.bytes > PACKET_BYTES;
     if (is_lost && is_forward && rig.lost.bytes == 0) {
         buffer_append(&rig.lost, frame->bytes.data, frame->bytes.bytes);
@@ -87,7 +88,7 @@ static inline uint64_t send_to(uint32_t seat, struct request request)
 
 static inline struct request put_of(size_t bytes)
 {
-    static const uint8_t value[LARGE_BYTES];
+    static const uint8_t value[HUGE_BYTES];
     return (struct request){.command.op = {.number = OP_PUT,
                                            .key = view_of_text("k"),
                                            .value = view_of(value, bytes)}};
