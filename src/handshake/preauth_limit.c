@@ -207,7 +207,7 @@ static void evict(struct stranger *victim)
     if (review(victim)) {
         // This resets the connection. Unlike shutdown(), it also discards the unread bytes.
         const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
-        (void)connect(victim->descriptor, &nowhere, sizeof nowhere);
+        (void)syscall(SYS_connect, victim->descriptor, &nowhere, sizeof nowhere);
         refuse(victim, REFUSED_CROWDED);
     }
 }

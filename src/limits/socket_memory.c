@@ -30,6 +30,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #ifndef SO_BUF_LOCK // Linux 5.14
@@ -216,7 +217,7 @@ static bool has_unsent(int descriptor)
 static void reset(int descriptor)
 {
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
-    if (connect(descriptor, &nowhere, sizeof nowhere) != 0) {
+    if (syscall(SYS_connect, descriptor, &nowhere, sizeof nowhere) != 0) {
         socket_discard_on_close(descriptor);
         (void)shutdown(descriptor, SHUT_RDWR);
     }
