@@ -1,4 +1,5 @@
 #include "paxos/core.h"
+#include "paxos/member_health.h"
 #include "paxos/timers.h"
 
 /*
@@ -8,6 +9,7 @@
 
 enum {
     HEAD_START_ROUNDS = 3, // E4: for a node to take over and be heard
+    ASIDE_ROUNDS = 12,     // E5: for each voter that can store
     QUIET_SLOTS = 3,       // E12: between long rounds: an empty slot and two renewals
     SKIPPED_ROUNDS = 10,   // E12: a follower asks all its peers within so many
 };
@@ -194,6 +196,17 @@ static bool should_take_over(const struct paxos_core *core)
         unhappy |= (uint32_t)!peer->reply.gated << seat;
     }
     return quorum_promises(core, known_members_voters(core), unhappy);
+}
+
+/*
+ * True while a node that cannot store leaves an election to the voters that can (E5). They may be
+ * unable to reach a quorum, so it waits only until each has had its turn and its back-off.
+ */
+static bool should_stand_aside(const struct paxos_core *core)
+{
+    uint32_t others = paxos_fit_members(core) & known_members_voters(core);
+    return member_health_is_blocked(core) &&
+           core->election.due_rounds <= ASIDE_ROUNDS * mask_count(others);
 }
 
 /*
@@ -412,7 +425,9 @@ void election_tick(struct paxos_core *core)
         return_to_promised(core);
         judge_happiness(core);
     }
-    if (core->role >= PAXOS_FOLLOWER && should_take_over(core) &&
+    bool is_due = core->role >= PAXOS_FOLLOWER && should_take_over(core);
+    election->due_rounds = is_due ? election->due_rounds + 1 : 0;
+    if (is_due && !should_stand_aside(core) &&
         core->effects->persist.kind == PAXOS_PERSIST_NONE) {
         proposer_take_over(core);
     }

@@ -15,7 +15,7 @@ enum {
         3000,      // a log that lacks slots has not grown; less than a request's timeout
     LAG_MS = 4500, // until a decided slot is stored: two syncs of 2 s, and S1's delay
     PROBE_KEPT_MS = 500, // a request that is not repeated for this long has ended
-    SPARE_PART = 8,      // of the memory for entries: kept for requests in flight (H4)
+    SPARE_PART = 8,      // of the memory for entries: kept for requests in flight (H8)
 };
 
 _Static_assert(PROBE_KEPT_MS > 2 * TIMERS_ROUND_MAX_MS,
@@ -268,6 +268,20 @@ bool paxos_is_held_by_disk(const struct paxos_core *core)
     uint64_t spare_bytes = settings->message_bytes + settings->ring_bytes / SPARE_PART;
     return core->pull.slot != 0 || !core_disk_keeps_up(core, spare_bytes) ||
            core->log.length - core->log.durable > settings->ring_entries / 2;
+}
+
+/* A voter that only the leader hears counts, because nothing speaks against it. */
+bool paxos_is_left_behind(const struct paxos_core *core)
+{
+    if (!paxos_is_held_by_disk(core)) {
+        return false;
+    }
+    uint32_t leader = core_seat_of(core, core->election.leader);
+    uint32_t unseen = leader != NO_SEAT ? core->peers[leader].answering : 0;
+    uint32_t storing = member_health_find(core, MEMBER_HEALTH_FOR_NOW) |
+                       (unseen & ~known_members_answering(core));
+    return quorum_accepts(known_members_voters(core),
+                          storing & known_members_peers(core));
 }
 
 /* ---- probes ---- */

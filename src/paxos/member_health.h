@@ -30,8 +30,11 @@ uint32_t paxos_stuck_voters(const struct paxos_core *core);
  */
 bool paxos_lacks_space(const struct paxos_core *core);
 
-/* True if this follower's disk is full or stuck, and it can take hardly any more entries (H4). */
+/* True if this follower's disk is full or stuck, and it can take hardly any more entries (H8). */
 bool paxos_is_held_by_disk(const struct paxos_core *core);
+
+/* The same, while the other voters form a quorum that stores. Its clients should use them (H8). */
+bool paxos_is_left_behind(const struct paxos_core *core);
 
 /* How many of these voters can fail while the fit ones among `heard` still form a quorum. */
 uint32_t

@@ -324,6 +324,7 @@ struct election {
     struct paxos_ballot leader;    // the ballot that this node follows (E1)
     bool is_happy;
     uint32_t unhappy_rounds; // in a row
+    uint32_t due_rounds;     // in a row in which it could have taken over (E4)
     uint32_t grace_rounds;   // in which a new promise keeps the node happy (P1)
     uint32_t fast_rounds;    // short rounds remaining
     uint32_t idle_rounds;    // with heartbeats only

@@ -74,8 +74,8 @@ enum cs_status liveness_link_refusal(const struct replica *replica, uint64_t pat
 enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_ms)
 {
     enum cs_status refusal = liveness_link_refusal(replica, patience_ms);
-    return refusal == CS_OK && paxos_is_held_by_disk(replica->core) ? CS_NO_LEADER
-                                                                    : refusal;
+    return refusal == CS_OK && paxos_is_left_behind(replica->core) ? CS_NO_LEADER
+                                                                   : refusal;
 }
 
 /* True if the leader has decided further slots, and only the network keeps them from this node. */

@@ -24,7 +24,7 @@ void liveness_note_step(struct replica *replica,
                         cs_slot length_before);
 /* Call after a step of the core, and after applying slots. */
 void liveness_note_freshness(struct replica *replica);
-/* replica_refusal() without regard to this node's disk, which a renewal does not need (T6). */
+/* replica_refusal() without regard to this node's disk, which forwarding does not need (H8). */
 enum cs_status liveness_link_refusal(const struct replica *replica, uint64_t patience_ms);
 
 #endif

@@ -1,9 +1,10 @@
 /*
- * renewal_results.c - the leader sends the result of a renewal to a follower that may not apply it
- * (T6).
+ * renewal_results.c - the leader sends the results on which locks depend to a follower that may not
+ * apply them (T6).
  *
- * A follower whose disk is full or stuck still forwards renewals, but soon gets no more entries.
- * Without a response, its clients would give up leases that the cluster has renewed.
+ * A follower whose disk is slow, full or stuck gets its entries late or never. Without a response,
+ * its clients would give up leases that the cluster has renewed, and it could not delete the key of
+ * a failed Lock call (K12).
  *
  * With boot 0, which no process has, the same frame carries the notes of the services.
  */
@@ -29,9 +30,11 @@ static bool needs_result(const struct replica *replica,
 void renewal_results_maybe_send(struct replica *replica, const struct slot_run *run)
 {
     const struct response *response = &run->response;
-    if (!kv_may_renew(&run->command->op) || response->result.status != CS_OK ||
-        response->is_replay || !needs_result(replica, run->origin) ||
-        !kv_only_renews(replica->kv, run->command)) {
+    // A put that has a lease is logged as a transaction.
+    if (run->command->op.number == OP_PUT || response->is_replay ||
+        !needs_result(replica, run->origin) ||
+        !(kv_only_renews(replica->kv, run->command) ||
+          kv_may_concern_waiter(replica->kv, run->command))) {
         return;
     }
     struct cs_buffer result = {0};
@@ -111,13 +114,16 @@ void renewal_results_receive(struct replica *replica, const struct wire_renewed 
     struct response response = {.revision = renewed->revision,
                                 .trace.branch = (uint8_t)renewed->branch};
     struct cs_view rest = renewed->result;
-    if (!kv_only_renews(replica->kv, &command) ||
-        !key_result_take(&rest, &response.result) || response.result.status != CS_OK ||
-        !has_results(rest) || renewed->branch > LIMIT_CASES) {
+    const struct replica_observer *observer = &replica->observer;
+    if (!key_result_take(&rest, &response.result) || !has_results(rest) ||
+        renewed->branch > LIMIT_CASES) {
         replica->stats.frames_dropped++;
-        return;
+    } else if (response.result.status == CS_OK && kv_only_renews(replica->kv, &command)) {
+        response.results = rest;
+        observer->command_applied(observer->context, &command, &response,
+                                  renewed->request_id);
+    } else {
+        observer->leader_applied(observer->context, renewed->request_id,
+                                 &response.result);
     }
-    response.results = rest;
-    replica->observer.command_applied(replica->observer.context, &command, &response,
-                                      renewed->request_id);
 }

@@ -94,6 +94,10 @@ struct replica_observer {
                             const struct command *command,
                             struct response *response,
                             uint64_t request_id);
+    // The leader has applied a write of this process, which this node may never reach (T6).
+    void (*leader_applied)(void *context,
+                           uint64_t request_id,
+                           const struct key_result *result);
     // The write is withdrawn. It was not applied, and never will be (I15).
     void (*write_refused)(void *context, uint64_t request_id, enum cs_status status);
     // More slots may have been applied, or barriers confirmed.

@@ -109,18 +109,21 @@ bool announcer_serves(const struct announcer *announcer)
     return is_announced(announcer) && announcer_is_current(announcer);
 }
 
-static bool is_leaderless(const struct announcer *announcer)
+/* True if this node cannot catch up for now: it has long had no leader, or its disk fails (H8). */
+static bool is_stranded(const struct announcer *announcer)
 {
-    return announcer->led_ms != 0 && replica_now_ms(announcer->replica) >=
-                                         announcer->led_ms + ANNOUNCER_LEADERLESS_MS;
+    const struct replica *replica = announcer->replica;
+    return (announcer->led_ms != 0 &&
+            replica_now_ms(replica) >= announcer->led_ms + ANNOUNCER_LEADERLESS_MS) ||
+           unavailability_find(replica, UNAVAILABILITY_DISK) != 0;
 }
 
-/* Without a leader no other node may be better, and this one has at least its status. */
+/* Nobody should wait for a stranded node, which has at least its status. */
 bool announcer_is_catching_up(const struct announcer *announcer)
 {
     bool lags = !has_caught_up(announcer) || replica_is_receiving(announcer->replica);
     bool has_answers = announcer_is_current(announcer) || has_status(announcer);
-    return lags && !(has_answers && is_leaderless(announcer));
+    return lags && !(has_answers && is_stranded(announcer));
 }
 
 /* NULL: no request is postponed. */
@@ -151,7 +154,7 @@ static bool explains_outage(const struct announcer *announcer,
     uint32_t number = request->command.op.number;
     return (number == OP_CLUSTER || number == OP_PERMIT || number == OP_WHOAMI ||
             number == OP_LOGIN) &&
-           is_leaderless(announcer) && has_status(announcer);
+           is_stranded(announcer) && has_status(announcer);
 }
 
 static bool must_wait(const struct announcer *announcer, const struct request *request)
@@ -204,8 +207,7 @@ static enum cs_status status_without_leader(const struct announcer *announcer,
                                             const struct request *request)
 {
     const struct identity identity = {.awaits_leader = announcer_awaits_leader(request)};
-    return has_caught_up(announcer) || is_leaderless(announcer) ||
-                   unavailability_find(announcer->replica, OBSTACLE_DISK) != 0
+    return has_caught_up(announcer) || is_stranded(announcer)
                ? responder_refusal(announcer->responder, &identity)
                : CS_OK;
 }

@@ -87,6 +87,13 @@ static void command_applied(void *context,
     }
 }
 
+/* The client gets no response yet, because this node's reads would not show the write. */
+static void
+leader_applied(void *context, uint64_t request_id, const struct key_result *result)
+{
+    undo_note_applied(&((struct service *)context)->undo, request_id, result);
+}
+
 static void write_refused(void *context, uint64_t request_id, enum cs_status status)
 {
     struct responder *responder = &((struct service *)context)->responder;
@@ -283,6 +290,7 @@ struct service *service_new(struct replica *replica,
         .context = service,
         .key_changed = key_changed,
         .command_applied = command_applied,
+        .leader_applied = leader_applied,
         .write_refused = write_refused,
         .advanced = advanced,
         .snapshot_read = snapshot_read,

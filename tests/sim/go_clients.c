@@ -232,7 +232,7 @@ judge_call(struct go_clients *clients, const char *call, enum cs_status status)
 {
     bool is_served = status_applied(status) == CS_APPLIED_YES || status == CS_NOT_FOUND;
     if (clients->has_sound_links && !is_served && status != CS_NO_LEADER) {
-        FAIL(clients, "H4", "a %s ends with %s beside a serving majority", call,
+        FAIL(clients, "H8", "a %s ends with %s beside a serving majority", call,
              status_word(status));
     }
 }

@@ -87,8 +87,16 @@ transmit(void *context, uint32_t from, uint32_t to, bool is_urgent, size_t bytes
 static void
 take_answer(void *context, const struct machine *machine, const struct response *reply)
 {
-    (void)machine;
-    go_clients_take(&((struct outages *)context)->clients, reply);
+    struct outages *self = context;
+    enum cs_status status = reply->result.status;
+    bool is_disk_bad = self->clients.has_sound_links && self->clients.settled_us == NEVER;
+    if (is_disk_bad && machine->defect == MACHINE_SOUND && response_is_error(status) &&
+        status_is_retryable(status)) {
+        report_fail(self->world, "H8", NULL, 0, NO_BALLOT,
+                    "%s: %s has a sound disk, and sends a client away with %s",
+                    self->clients.fault, machine_label(machine), status_word(status));
+    }
+    go_clients_take(&self->clients, reply);
 }
 
 /* One that is up. */

@@ -284,6 +284,49 @@ static void a_waiter_that_is_cut_off_times_out_and_is_removed_later(void **state
     expect_keys("*m/1=* count:1");
 }
 
+/* The node gets no more entries, and notices its stuck disk only after three seconds. */
+static void hold_disk(void)
+{
+    enum { RING_ENTRIES = 64 };
+    etcd_rig.nodes->node[etcd_rig.seat].is_disk_held = true;
+    etcd_rig_use_node(leader_seat());
+    for (int i = 0; i < RING_ENTRIES + 8; i++) {
+        etcd_rig_ask("/kv/put", "{'key':<other>}", "r*");
+    }
+    etcd_rig_use_node(etcd_rig.seat);
+}
+
+static void a_waiter_leaves_no_key_when_its_node_cannot_store(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start("/lock/lock", LOCK_2);
+    hold_disk();
+    etcd_rig_run(8000);
+    etcd_rig_expect(waiter, "error 14: there is no connection available");
+    expect_keys("*m/1=* count:1");
+    etcd_rig_run(CLIENT_TIMEOUT_DEFAULT_MS);
+    assert_true(etcd_rig_is_idle()); // it does not repeat the delete
+}
+
+static void a_waiter_leaves_no_key_although_its_node_never_applies_that(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start_stalled("/lock/lock", LOCK_2);
+    hold_disk();
+    stalls_end(etcd_rig.nodes);
+    etcd_rig_run(200);
+    expect_keys("*count:2");
+    etcd_rig_run(8000);
+    etcd_rig_expect(waiter, TIMED_OUT);
+    etcd_rig_close(waiter);
+    etcd_rig_run(200);
+    expect_keys("*m/1=* count:1");
+}
+
 static void an_overloaded_node_removes_a_waiter_once_it_has_room(void **state)
 {
     (void)state;
@@ -493,6 +536,8 @@ int main(void)
         ETCD_TEST(an_unlock_is_repeated_only_while_its_client_waits),
         ETCD_TEST(a_node_that_stops_removes_its_waiters_first),
         ETCD_TEST(a_waiter_that_is_cut_off_times_out_and_is_removed_later),
+        ETCD_TEST(a_waiter_leaves_no_key_when_its_node_cannot_store),
+        ETCD_TEST(a_waiter_leaves_no_key_although_its_node_never_applies_that),
         ETCD_TEST(an_overloaded_node_removes_a_waiter_once_it_has_room),
         ETCD_TEST(a_refused_call_revokes_the_lease_that_it_has_granted),
         ETCD_TEST(beside_release_0_5_0_a_holder_has_written_its_key_twice),

@@ -3,6 +3,7 @@
 #include "etcd/grpc/grpc.h"
 #include "limits/descriptors.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "etcd/grpc/node_quotas.h"
 #include "net/h2_connection.h"
@@ -531,30 +532,27 @@ a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway(void **state)
         "3 goaway 0;1 reset 7;3 fields 200 14 etcdserver: server stopped;3 reset 0;");
 }
 
-static void a_cut_off_node_lets_java_repeat_only_what_it_has_not_applied(void **state)
+static void a_cut_off_node_greets_a_client_late(void **state)
 {
     (void)state;
-    static const char JAVA[] = "user-agent=grpc-java-netty/1.70.0";
-    static const struct {
-        const char *fields, *error, *response;
-    } CASES[] = {
-        {JAVA, "there is no connection available", "1 reset 7;"},
-        {JAVA, "consens: no leader can be reached from this node; use another one",
-         "3 reset 7;"},
-        {JAVA, "etcdserver: request timed out",
-         "5 fields 200 14 etcdserver: request timed out;"},
-        {"user-agent=grpc-go/1.70.0", "there is no connection available",
-         "7 fields 200 14 there is no connection available;"},
-    };
-    start(false);
-    fake.is_held = true;
-    for (uint32_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        put_call(2 * i + 1, CASES[i].fields, 1);
-        assert_string_equal(talk(), "");
-        fake_end(TAILQ_FIRST(&thread_state.link->calls), ETCD_UNAVAILABLE,
-                 CASES[i].error);
-        assert_string_equal(talk(), CASES[i].response);
-    }
+    enum { SILENT_MS = 400 };
+    static struct progress progress;
+    descriptors_set_pool(1);
+    fake.is_cut_off = true;
+    struct grpc *grpc =
+        grpc_start(&(struct grpc_setup){.handler = &fake_handler, .progress = &progress});
+    assert_non_null(grpc);
+    put_call(1, "", 1);
+    uint64_t began_ms = clock_now_ms();
+    int client = connect_to(grpc);
+    assert_int_equal(poll(&(struct pollfd){.fd = client, .events = POLLIN}, 1, SOON_MS),
+                     1);
+    assert_true(clock_now_ms() >= began_ms + SILENT_MS);
+    await_requests(1);
+    grpc_stop(grpc);
+    assert_non_null(strstr(read_to_end(client), "1 fields 0;"));
+    grpc_destroy(&grpc);
+    fake.is_cut_off = false;
 }
 
 static void a_node_that_catches_up_greets_no_client_and_sends_others_away(void **state)
@@ -588,7 +586,7 @@ int main(void)
         TEST(a_call_has_header_message_and_trailers),
         TEST(a_bad_request_gets_only_trailers),
         TEST(a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway),
-        TEST(a_cut_off_node_lets_java_repeat_only_what_it_has_not_applied),
+        TEST(a_cut_off_node_greets_a_client_late),
         TEST(a_node_that_catches_up_greets_no_client_and_sends_others_away),
         TEST(large_requests_take_turns_with_their_memory),
         TEST(a_stream_of_requests_pauses_while_its_call_is_busy),

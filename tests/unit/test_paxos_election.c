@@ -505,6 +505,33 @@ static void leader_whose_disk_is_full_hands_over_to_one_with_room(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* Counts the rounds of a full follower until it takes over, after it has long been alone. */
+static int count_rounds_of_full_node(uint32_t trouble_of_others)
+{
+    struct paxos_rig rig;
+    struct answer answers[] = {{0}, {.is_silent = true}, {.is_silent = true}};
+    paxos_rig_init(&rig, 0, 3);
+    paxos_rig_start(&rig);
+    paxos_rig_open_gate(&rig);
+    paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_DISK_ROOM});
+    run_rounds(&rig, answers, 100);
+    answers[1] = unhappy(1);
+    answers[1].reply.trouble = trouble_of_others;
+    int rounds = 0;
+    for (; rounds < 100 && rig.view.role != PAXOS_PREPARING; rounds++) {
+        run_rounds(&rig, answers, 1);
+    }
+    paxos_rig_fini(&rig);
+    return rounds;
+}
+
+static void full_node_stands_only_after_those_with_room_have_failed(void **state)
+{
+    (void)state;
+    assert_in_range(count_rounds_of_full_node(PAXOS_TROUBLE_NONE), 12, 20);
+    assert_in_range(count_rounds_of_full_node(PAXOS_TROUBLE_FULL), 1, 3);
+}
+
 /* Else it would lead and not take writes most of the time. */
 static void handover_in_vain_is_not_tried_again_at_once(void **state)
 {
@@ -588,6 +615,7 @@ int main(void)
         cmocka_unit_test(resigning_leader_waits_until_the_heir_holds_everything),
         cmocka_unit_test(handover_that_nobody_takes_ends_by_itself),
         cmocka_unit_test(leader_whose_disk_is_full_hands_over_to_one_with_room),
+        cmocka_unit_test(full_node_stands_only_after_those_with_room_have_failed),
         cmocka_unit_test(handover_in_vain_is_not_tried_again_at_once),
         cmocka_unit_test(leader_stays_when_nobody_is_fit_to_follow_it),
     };

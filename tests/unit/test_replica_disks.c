@@ -1,4 +1,4 @@
-/* A node with a full or stuck disk: it serves its clients, or lets them go (H4). */
+/* A node with a full or stuck disk: it serves its clients, or lets them go (H8). */
 #include "paxos/core.h"
 #include "service/state.h"
 #include "unit/support/links_rig.h"
@@ -72,6 +72,57 @@ static void a_follower_lets_its_clients_go_once_its_disk_counts_as_stuck(void **
     expect(send_to(rig.follower, put_of(1)), CS_NO_LEADER, "its disk is stuck");
 }
 
+static void leave_follower_behind(void)
+{
+    fill_disk(rig.follower);
+    rig.nodes->node[rig.follower].is_disk_held = true;
+    nodes_run(rig.nodes, 200);
+    for (int i = 0; i < 40; i++) {
+        assert_int_equal(status_applied(await(send_to(rig.leader, put_of(1)), 100)),
+                         CS_APPLIED_YES);
+    }
+    nodes_run(rig.nodes, 500);
+    assert_true(replica_is_cut_off(replica_at(rig.follower)));
+}
+
+static void a_follower_lets_go_only_while_the_others_store(void **state)
+{
+    (void)state;
+    leave_follower_behind();
+    nodes_kill(rig.nodes, rig.other);
+    nodes_run(rig.nodes, 2500);
+    assert_false(replica_is_cut_off(replica_at(rig.follower)));
+    assert_false(health_is_ready(replica_at(rig.follower)));
+    expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "or bring back n");
+}
+
+static bool loses_link_to_other(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    return frame->from == rig.leader || frame->to == rig.leader;
+}
+
+static void a_follower_lets_go_although_only_the_leader_hears_the_third(void **state)
+{
+    (void)state;
+    leave_follower_behind();
+    rig.nodes->filter = loses_link_to_other;
+    nodes_run(rig.nodes, 5000);
+    expect(send_to(rig.follower, get_of(REQUEST_LINEARIZABLE)), CS_NO_LEADER, "is full");
+}
+
+static void a_follower_that_has_let_go_still_reports_a_full_cluster(void **state)
+{
+    (void)state;
+    leave_follower_behind();
+    fill_disk(rig.other);
+    nodes_run(rig.nodes, 200);
+    expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "it is full");
+    assert_int_equal(await(nodes_delete(rig.nodes, rig.follower, "k"), 100),
+                     CS_NO_LEADER);
+    assert_int_equal(await(nodes_delete(rig.nodes, rig.other, "k"), 100), CS_DELETED);
+}
+
 static void a_full_replica_lets_go_of_clients_that_wait_for_its_start(void **state)
 {
     (void)state;
@@ -94,6 +145,24 @@ static void a_full_replica_lets_go_of_clients_that_wait_for_its_start(void **sta
     get.is_etcd = true;
     rig.nodes->node[REPLICA].service->settings.etcd_url = "http://a:1";
     assert_int_equal(await(send_to(REPLICA, get), 200), CS_NO_LEADER);
+}
+
+static void a_full_node_that_cannot_catch_up_after_its_start_has_a_status(void **state)
+{
+    (void)state;
+    struct service *service = rig.nodes->node[rig.follower].service;
+    const struct request status = {.command.op.number = OP_CLUSTER, .is_etcd = true};
+    service->settings.etcd_url = "http://a:1";
+    assert_int_equal(await(send_to(rig.follower, status), 200), CS_OK);
+    leave_follower_behind();
+    for (int i = 0; i < 40; i++) { // beyond its memory
+        assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_UPDATED);
+    }
+    service->announcer.barrier_id = 0; // as in a new process
+    nodes_run(rig.nodes, 200);
+    assert_false(announcer_is_current(&service->announcer));
+    assert_false(service_is_catching_up(service));
+    assert_int_equal(await(send_to(rig.follower, status), 10), CS_OK);
 }
 
 static void a_full_leader_hands_over_without_a_refusal(void **state)
@@ -161,7 +230,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_full_follower_serves_until_it_lets_all_clients_go),
         TEST(a_follower_lets_its_clients_go_once_its_disk_counts_as_stuck),
+        TEST(a_follower_lets_go_only_while_the_others_store),
+        TEST(a_follower_lets_go_although_only_the_leader_hears_the_third),
+        TEST(a_follower_that_has_let_go_still_reports_a_full_cluster),
         TEST(a_full_replica_lets_go_of_clients_that_wait_for_its_start),
+        TEST(a_full_node_that_cannot_catch_up_after_its_start_has_a_status),
         TEST(a_full_leader_hands_over_without_a_refusal),
         TEST(a_full_leader_refuses_values_after_a_failed_handover),
         TEST(a_full_majority_keeps_its_last_space_for_deletes),

@@ -198,7 +198,7 @@ static void time_stands_while_the_log_is_reserved_for_deletes(void **state)
     nodes_free(&nodes);
 }
 
-/* ---- one disk stores nothing (T6) ---- */
+/* ---- one disk stores nothing (T6, H8) ---- */
 
 static struct cs_buffer last_result; // a RENEWED frame
 static bool drops_results;
@@ -231,44 +231,54 @@ static void start_with_lease(uint64_t ttl_ms)
     assert_int_equal(await(submit(leader, on_key(OP_PUT, "lock", ttl_ms))), CS_CREATED);
 }
 
-static void a_node_whose_disk_stores_nothing_still_renews(void **state)
+/* Returns a follower that gets no more entries, and will notice its stuck disk in two seconds. */
+static uint32_t hold_follower(void)
 {
-    (void)state;
-    enum { TTL_MS = 3000, ROUNDS = 12, PROMPT_MS = 200 };
-    for (uint32_t turn = 0; turn < 2; turn++) {
-        start_with_lease(TTL_MS);
-        uint32_t stuck = (leader + 1 - turn) % 3;
-        assert_int_equal(await(submit((leader + 1) % 3, RENEW)), CS_OK);
-        assert_int_equal(last_result.bytes, 0); // a healthy follower applies it itself
-        nodes->node[stuck].is_disk_held = true;
-        if (stuck == leader) {
-            replica_on_space(nodes->node[stuck].replica, "the disk is full");
-        }
-        for (int round = 0; round < ROUNDS; round++) {
-            nodes_run(nodes, TTL_MS / 3);
-            const struct key_result *result =
-                &nodes_await(nodes, submit(stuck, RENEW), PROMPT_MS)->reply.result;
-            assert_true(result->status == CS_OK && result->ttl_ms == TTL_MS);
-            uint64_t touch = submit(stuck, on_key(OP_TOUCH, "lock", 0));
-            result = &nodes_await(nodes, touch, PROMPT_MS)->reply.result;
-            assert_true(result->status == CS_OK && view_is_text(result->value, "3000"));
-        }
-        leader = (stuck + 1) % 3;
-        assert_true(has_key("lock"));
-        assert_true(replica_applied(nodes->node[stuck].replica) <
-                    replica_applied(nodes->node[leader].replica));
-        nodes_free(&nodes);
+    enum { RING_ENTRIES = 64 };
+    uint32_t stuck = (leader + 1) % 3;
+    nodes->node[stuck].is_disk_held = true;
+    for (int i = 0; i < RING_ENTRIES + 8; i++) {
+        (void)nodes_await(nodes, submit(leader, on_key(OP_PUT, "other", 0)), 100);
     }
+    assert_true(replica_applied(nodes->node[stuck].replica) <
+                replica_applied(nodes->node[leader].replica));
+    return stuck;
 }
 
-/* Returns a follower that no longer gets entries. */
 static uint32_t start_with_stuck_follower(void)
 {
     start_with_lease(TIMEOUT_MS);
-    uint32_t stuck = (leader + 1) % 3;
-    nodes->node[stuck].is_disk_held = true;
-    nodes_run(nodes, 6000);
-    return stuck;
+    return hold_follower();
+}
+
+static void a_node_whose_disk_stores_nothing_renews_until_it_lets_go(void **state)
+{
+    (void)state;
+    enum { TTL_MS = 3000, PROMPT_MS = 200, NOTICED_MS = 3500 };
+    const struct command touch = on_key(OP_TOUCH, "lock", 0);
+    start_with_lease(TTL_MS);
+    assert_int_equal(await(submit((leader + 1) % 3, RENEW)), CS_OK);
+    assert_int_equal(last_result.bytes, 0); // a healthy follower applies it itself
+    uint32_t stuck = hold_follower();
+    const struct key_result *result =
+        &nodes_await(nodes, submit(stuck, RENEW), PROMPT_MS)->reply.result;
+    assert_true(result->status == CS_OK && result->ttl_ms == TTL_MS);
+    result = &nodes_await(nodes, submit(stuck, touch), PROMPT_MS)->reply.result;
+    assert_true(result->status == CS_OK && view_is_text(result->value, "3000"));
+
+    enum cs_status renewed = CS_OK;
+    enum cs_status touched = CS_OK;
+    for (uint64_t end_ms = nodes->now_ms + NOTICED_MS + TTL_MS; nodes->now_ms < end_ms;) {
+        nodes_run(nodes, TTL_MS / 10);
+        renewed =
+            nodes_await(nodes, submit(stuck, RENEW), PROMPT_MS)->reply.result.status;
+        touched =
+            nodes_await(nodes, submit(stuck, touch), PROMPT_MS)->reply.result.status;
+    }
+    assert_true(renewed == CS_NO_LEADER && touched == CS_NO_LEADER);
+    assert_false(has_key("lock"));
+    assert_int_equal(await(submit(leader, RENEW)), CS_NO_LEASE);
+    nodes_free(&nodes);
 }
 
 static void only_a_decided_and_successful_renewal_is_acknowledged(void **state)
@@ -277,7 +287,9 @@ static void only_a_decided_and_successful_renewal_is_acknowledged(void **state)
     uint32_t stuck = start_with_stuck_follower();
     uint64_t missing = submit(stuck, on_key(OP_TOUCH, "missing", 0));
     uint64_t put = submit(stuck, on_key(OP_PUT, "lock", TIMEOUT_MS));
+    uint64_t deletion = submit(stuck, on_key(OP_DELETE, "other", 0));
     nodes_run(nodes, 100);
+    last_result.bytes = 0;
     nodes->node[leader].is_disk_held = true;
     uint64_t ticket = submit(stuck, RENEW);
     nodes_run(nodes, 300);
@@ -290,7 +302,10 @@ static void only_a_decided_and_successful_renewal_is_acknowledged(void **state)
         &nodes_await(nodes, submit(stuck, txn_of(&touch.op)), 100)->reply;
     assert_true(txn->result.status == CS_OK && txn->results.bytes > 0 &&
                 txn->branch.bytes > 0);
-    assert_int_equal(nodes_status_of(nodes, put), CS_NO_LEADER); // H4
+    assert_null(nodes_answer_to(nodes, put));
+    assert_null(nodes_answer_to(nodes, deletion));
+    assert_null(nodes_answer_to(nodes, missing));
+    nodes->node[stuck].is_disk_held = false;
     assert_int_equal(await(missing), CS_NOT_FOUND);
     nodes_free(&nodes);
 }
@@ -327,9 +342,7 @@ static void etcds_clients_see_no_revision_that_their_node_lacks(void **state)
     nodes->node[stuck].service->settings.etcd_url = "http://a:1";
     nodes_request(nodes, stuck, &request);
     assert_int_equal(await(request.ticket), CS_OK);
-    nodes->node[stuck].is_disk_held = true;
-    nodes_run(nodes, 6000);
-    (void)nodes_await(nodes, submit(leader, on_key(OP_PUT, "later", 0)), 100);
+    (void)hold_follower();
     request.ticket = ++nodes->last_ticket;
     nodes_request(nodes, stuck, &request);
     uint64_t shown = nodes_await(nodes, request.ticket, 100)->reply.revision;
@@ -361,7 +374,7 @@ int main(void)
             an_abandoned_key_expires_beside_renewals_contenders_and_a_full_window),
         cmocka_unit_test(a_full_disk_takes_a_rewrite_that_only_renews),
         cmocka_unit_test(time_stands_while_the_log_is_reserved_for_deletes),
-        cmocka_unit_test(a_node_whose_disk_stores_nothing_still_renews),
+        cmocka_unit_test(a_node_whose_disk_stores_nothing_renews_until_it_lets_go),
         cmocka_unit_test(only_a_decided_and_successful_renewal_is_acknowledged),
         cmocka_unit_test(a_result_for_another_run_is_ignored),
         cmocka_unit_test(etcds_clients_see_no_revision_that_their_node_lacks),

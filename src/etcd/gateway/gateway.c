@@ -277,12 +277,12 @@ static enum http_step verify(struct exchange *exchange)
 }
 
 // True while a call waits here for the node to load its data: the engine cannot hold it yet.
-// Patroni leaves a node only after a timeout, so its unary calls wait at a cut-off node too (N5).
+// Patroni leaves a node only after a timeout, so its short calls wait at a cut-off node too (N5).
 static bool awaits_engine(struct exchange *exchange)
 {
     const struct etcd *etcd = exchange->session->gateway->etcd;
     bool must_wait = etcd_is_loading(etcd) ||
-                     (etcd_is_cut_off(etcd) && !exchange->target.method->takes_stream &&
+                     (etcd_is_cut_off(etcd) && !exchange->target.method->is_lasting &&
                       json_call_is_from_patroni(exchange->request));
     if (must_wait && !exchange->is_unpooled && enter_unpooled(exchange)) {
         exchange->deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;

@@ -11,12 +11,17 @@ enum { LOG_PERIOD_MS = 10 * 1000, LOG_PERIOD_LINES = 16, REASON_BYTES = 128 };
  * The first GOAWAY fixes the last stream that is served. Clients repeat later ones elsewhere, so a
  * second GOAWAY must not raise it.
  */
-static void submit(struct grpc_session *session, uint32_t code, const char *reason)
+static void begin_draining(struct grpc_session *session)
 {
     if (!session->is_draining) {
         session->is_draining = true;
         session->served_id = nghttp2_session_get_last_proc_stream_id(session->http2);
     }
+}
+
+static void submit(struct grpc_session *session, uint32_t code, const char *reason)
+{
+    begin_draining(session);
     (void)nghttp2_submit_goaway(session->http2, NGHTTP2_FLAG_NONE, session->served_id,
                                 code, (const uint8_t *)reason, strlen(reason));
     state_mark_dirty(session);
@@ -28,6 +33,25 @@ void goaway_drain(struct grpc_session *session, const char *reason)
     if (!session->is_draining) {
         submit(session, NGHTTP2_NO_ERROR, reason);
     }
+}
+
+/*
+ * A client repeats all calls behind the one that GOAWAY names, so only the newest can be disowned.
+ * The methods with one request and a stream of responses only read. A client's ids are odd.
+ */
+void goaway_disown_reads(struct grpc_session *session, const char *reason)
+{
+    const struct stream *stream = NULL;
+    begin_draining(session);
+    TAILQ_FOREACH_REVERSE(stream, &session->streams, stream_queue, siblings)
+    {
+        const struct etcd_method *method = stream->fields.method;
+        if (stream->id == session->served_id && !stream->has_response && method != NULL &&
+            method->gives_stream && !method->takes_stream) {
+            session->served_id = stream->id > 1 ? stream->id - 2 : 0;
+        }
+    }
+    submit(session, NGHTTP2_NO_ERROR, reason);
 }
 
 void goaway_fail(struct grpc_session *session, uint32_t code, const char *reason)

@@ -10,6 +10,8 @@
 
 /* Sends GOAWAY, once: running calls go on, and the client repeats later ones elsewhere. */
 void goaway_drain(struct grpc_session *session, const char *reason);
+/* The same, but the client also repeats its newest streamed reads, which have no response yet. */
+void goaway_disown_reads(struct grpc_session *session, const char *reason);
 /* Logs the reason, sends it with GOAWAY, and breaks the session. */
 void goaway_fail(struct grpc_session *session, uint32_t code, const char *reason);
 /* Call for each GOAWAY that is sent. One of nghttp2's own is logged, and breaks the session. */

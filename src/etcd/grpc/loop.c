@@ -25,6 +25,8 @@ enum {
     CLOSING_MS = 1000,        // for the client to close after the last frame
     STOP_MS = 500,
     HOLDING_MS = 10, // how often withheld connections are reconsidered
+    // A cut-off node greets so late that a client repeats its refused call on another node (N5).
+    GREETING_MS = 500,
 };
 
 /* ---- one connection ---- */
@@ -129,24 +131,20 @@ static atomic_bool *find_mark(const struct loop *loop, const char *address)
     return &loop->all->is_sent_away[digest_64(address, strlen(address), 0) % MARK_COUNT];
 }
 
-// Only a new connection reaches another node (H4). Running renewals go on. gRPC takes the next
-// address of a name only after a connection has failed, so loop_adopt() closes one. A client that
-// has named this very node is spared, because it could not renew during its back-off.
+// Only a new connection reaches another node (H4). gRPC takes the next address of a name only after
+// a connection has failed, so loop_adopt() closes one. A client that has named this very node is
+// spared, because its back-off would keep it from the status and from local reads.
 static void maybe_let_go(const struct loop *loop, struct grpc_session *session)
 {
-    enum { KEPT_MS = 2000 }; // limits the rate at which a spared client reconnects
     const struct etcd *etcd = loop->all->setup.etcd;
-    session->has_refused = session->has_refused && etcd_is_cut_off(etcd);
-    if (!session->has_refused || session->is_draining) {
-        return;
+    if (session->has_refused && etcd_is_cut_off(etcd)) {
+        if (etcd_may_name_others(etcd,
+                                 view_of(session->authority, session->authority_bytes))) {
+            atomic_store(find_mark(loop, session->address), true);
+        }
+        goaway_drain(session, REASON_CUT_OFF);
     }
-    if (etcd_may_name_others(etcd,
-                             view_of(session->authority, session->authority_bytes))) {
-        atomic_store(find_mark(loop, session->address), true);
-    } else if (loop->thread_state.now_ms < session->opened_ms + KEPT_MS) {
-        return;
-    }
-    goaway_drain(session, "the node cannot follow the leader");
+    session->has_refused = false;
 }
 
 static void flush(struct loop *loop, struct grpc_client *client)
@@ -203,6 +201,14 @@ static bool is_catching_up(const struct loop *loop)
     return atomic_load(&loop->all->setup.progress->is_catching_up);
 }
 
+// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
+// calls to other nodes, or wait.
+static bool must_withhold(const struct loop *loop, uint64_t age_ms)
+{
+    return is_catching_up(loop) ||
+           (age_ms < GREETING_MS && etcd_is_cut_off(loop->all->setup.etcd));
+}
+
 // Starts to serve a connection from the listener, beginning with the bytes already read.
 void loop_adopt(struct loop *loop, struct h2_connection *h2)
 {
@@ -219,7 +225,7 @@ void loop_adopt(struct loop *loop, struct h2_connection *h2)
                                          .client_name = h2->client_name,
                                          .is_tls = h2->tls != NULL,
                                          .is_trusted = !loop->all->setup.has_strangers,
-                                         .is_withheld = is_catching_up(loop)},
+                                         .is_withheld = must_withhold(loop, 0)},
                              .h2 = h2,
                              .events = EPOLLIN};
     TAILQ_INSERT_TAIL(&loop->clients, client, siblings);
@@ -260,8 +266,7 @@ static void enter_phase(struct loop *loop, enum loop_phase phase)
     }
 }
 
-// Sends the withheld SETTINGS once the node has caught up. gRPC clients use a connection once the
-// server's SETTINGS have come. Until then they send their calls to other nodes, or wait.
+// Sends the withheld SETTINGS that are due.
 static void maybe_greet(struct loop *loop)
 {
     struct grpc_client *client = NULL;
@@ -269,7 +274,11 @@ static void maybe_greet(struct loop *loop)
         loop->may_withhold = false;
         TAILQ_FOREACH(client, &loop->clients, siblings)
         {
-            state_greet(&client->session);
+            if (!must_withhold(loop,
+                               loop->thread_state.now_ms - client->session.opened_ms)) {
+                state_greet(&client->session);
+            }
+            loop->may_withhold = loop->may_withhold || client->session.is_withheld;
         }
     }
 }
@@ -306,7 +315,6 @@ static void tick(struct loop *loop)
             if (is_catching_up(loop)) {
                 goaway_drain(&client->session, "the node is catching up");
             }
-            maybe_let_go(loop, &client->session);
             session_tick(&client->session);
             // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.
             if (client->unsent.bytes > 0) {

@@ -419,12 +419,15 @@ static void begin_grpc(struct stream *stream)
     const struct etcd_method *method = stream->fields.method;
     bool has_data = count_ready(stream) > 0;
     // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
-    // jetcd repeats a write or a login after no other error, and takes its nodes in turn (N5).
-    bool is_refused =
-        stream->is_unserved || (stream->is_cut_off && stream->fields.is_java);
-    if (is_refused && !has_data && method != NULL && !method->takes_stream) {
+    // Nothing else makes Go's client repeat a RangeStream, or jetcd a write or a login (N5).
+    bool is_repeatable = !has_data && method != NULL && !method->takes_stream;
+    if (is_repeatable &&
+        (stream->is_unserved ||
+         (stream->is_cut_off && (stream->fields.is_java || method->gives_stream)))) {
         if (stream->is_unserved) {
             goaway_drain(stream->session, REASON_STOPPING);
+        } else {
+            goaway_disown_reads(stream->session, REASON_CUT_OFF);
         }
         response_reset(stream, NGHTTP2_REFUSED_STREAM);
         return;

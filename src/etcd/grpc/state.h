@@ -37,6 +37,7 @@ enum {
 };
 
 #define REASON_STOPPING "the node is stopping" // of GOAWAY
+#define REASON_CUT_OFF  "the node cannot follow the leader"
 
 TAILQ_HEAD(stream_queue, stream);
 TAILQ_HEAD(grpc_session_queue, grpc_session);
@@ -131,7 +132,7 @@ struct grpc_session {
     bool is_dirty;
     bool is_trusted;
     bool is_draining;   // GOAWAY has been queued
-    bool is_withheld;   // it gets no frame and runs no call while the node catches up
+    bool is_withheld;   // it gets no frame and runs no call yet (N4, N5)
     bool has_refused;   // a call has ended with ETCD_UNAVAILABLE
     bool is_asking;     // one of its requests counts in QUOTA_ASKING
     bool is_broken;     // it closes after one more attempt to send

@@ -59,6 +59,13 @@ bool kv_only_renews(const struct kv *kv, const struct command *command)
     return branches.total.operation_count > 0;
 }
 
+bool kv_may_concern_waiter(const struct kv *kv, const struct command *command)
+{
+    struct branches branches;
+    return state_decode(kv, command, &branches) && branches.total.operation_count == 1 &&
+           (branches.operations->lease != 0 || branches.operations->number == OP_DELETE);
+}
+
 /*
  * Recognizes the release of a lock: it deletes only keys with a TTL, a lease or an owner. A rate
  * limit lets such a write pass, because refusing it would keep the lock held.

@@ -188,13 +188,17 @@ static bool is_pending(const struct undo *undo, const struct undo_id *write)
     return write->id != 0 && waiters_find(&undo->responder->waiters, write->id) != NULL;
 }
 
-/* This node has applied all marked writes, so a key that has changed since needs no delete. */
+/*
+ * True if this node has applied all marked writes, and the key has changed since: it needs no
+ * delete. A node that knows the revision only from the leader cannot tell (T6).
+ */
 static bool is_superseded(const struct undo *undo, const struct undo_entry *entry)
 {
+    const struct kv *kv = replica_state(undo->replica);
     struct kv_item item = {0};
-    (void)kv_get(replica_state(undo->replica), view_of(entry->key, entry->key_bytes),
-                 &item);
+    (void)kv_get(kv, view_of(entry->key, entry->key_bytes), &item);
     return entry->lease == 0 && entry->marked.id == 0 &&
+           (entry->revision == NO_REVISION || entry->revision <= kv_revision(kv)) &&
            item.modified_revision != entry->revision;
 }
 
@@ -208,6 +212,7 @@ static void submit_removal(struct undo *undo, struct undo_entry *entry)
         .condition = COMMAND_IF_REVISION,
         .condition_revision = entry->revision};
     const struct request request = {.command = entry->lease != 0 ? revocation : deletion,
+                                    .caller.undo_step = UNDO_NOW,
                                     .timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS};
     entry->removed_revision = entry->revision;
     track(undo, &entry->removal,

@@ -44,7 +44,7 @@ void undo_add_write(struct undo *undo,
  * left of the writes, or CS_UNKNOWN after a failed attempt.
  */
 void undo_decide(struct undo *undo, uint64_t client, const struct request *request);
-/* Call for each write of this node that is applied, even if its request has ended. */
+/* Call for each write of this node that it or the leader applies, even after its request. */
 void undo_note_applied(struct undo *undo,
                        uint64_t request_id,
                        const struct key_result *result);

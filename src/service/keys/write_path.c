@@ -21,6 +21,7 @@
 #include "base/work.h"
 #include "kv/pace.h"
 #include "paxos/member.h"
+#include "paxos/member_health.h"
 #include "replica/origin.h"
 #include "service/access/new_users.h"
 #include "wire/client_response.h"
@@ -230,6 +231,11 @@ uint64_t write_path_add(struct write_path *writes,
         responder_is_closed(writes->responder, from)
             ? CS_STOPPING
             : replica_check_space(writes->replica, &request->command);
+    // No renewal may prolong a lock that this node cannot release. Only an undo passes (H8).
+    if (refusal == CS_OK && request->caller.undo_step != UNDO_NOW &&
+        paxos_is_left_behind(replica_core(writes->replica))) {
+        refusal = CS_NO_LEADER;
+    }
     if (refusal != CS_OK) {
         responder_refuse(writes->responder, from, refusal);
         return 0;

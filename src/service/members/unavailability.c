@@ -7,7 +7,6 @@
 #include "service/members/member_set.h"
 
 static const char NO_QUORUM[] = "has no quorum and cannot serve";
-static const char STUCK_DISK[] = "has a stuck disk and cannot serve";
 static const char NO_LEADER[] = "has no leader and cannot serve until one is elected";
 
 static const struct row {
@@ -16,7 +15,8 @@ static const struct row {
     const char *text;
 } ROWS[] = {
     {OBSTACLE_STOPPING, CS_STOPPING, "is shutting down"},
-    {OBSTACLE_DISK, CS_NO_LEADER, STUCK_DISK},
+    {OBSTACLE_FULL_DISK, CS_NO_LEADER, "has a full disk and cannot serve"},
+    {OBSTACLE_STUCK_DISK, CS_NO_LEADER, "has a stuck disk and cannot serve"},
     {OBSTACLE_CUT_OFF, CS_NO_LEADER, "is cut off from the leader and cannot serve"},
     {OBSTACLE_NO_QUORUM, CS_NO_QUORUM, NO_QUORUM},
     {OBSTACLE_LEARNER, CS_STARTING,
@@ -47,15 +47,6 @@ static const struct row *find_row(uint32_t obstacles)
 enum cs_status unavailability_status(uint32_t obstacles)
 {
     return obstacles == 0 ? CS_OK : find_row(obstacles)->status;
-}
-
-/* The text for operators, which follows the node's name. There must be an obstacle. */
-static const char *operator_text(const struct replica *replica, uint32_t obstacles)
-{
-    const char *text = find_row(obstacles)->text;
-    return text == STUCK_DISK && replica_storage_of(replica).space_error != NULL
-               ? "has a full disk and cannot serve"
-               : text;
 }
 
 /* True if slots that the leader reported as decided are still unapplied after the stall time. */
@@ -98,7 +89,10 @@ static inline __attribute__((always_inline)) uint32_t find(const struct replica 
 {
     const struct paxos_view *view = replica_view(replica);
     uint32_t found = IF(OBSTACLE_STOPPING, replica_is_stopping(replica));
-    found |= IF(OBSTACLE_DISK, paxos_is_held_by_disk(replica_core(replica)));
+    found |= IF(OBSTACLE_FULL_DISK, paxos_is_held_by_disk(replica_core(replica)) &&
+                                        replica_storage_of(replica).space_error != NULL);
+    found |= IF(OBSTACLE_STUCK_DISK, paxos_is_held_by_disk(replica_core(replica)) &&
+                                         replica_storage_of(replica).space_error == NULL);
     found |= IF(OBSTACLE_CUT_OFF, replica_is_cut_off(replica));
     found |= IF(OBSTACLE_NO_QUORUM, replica_lacks_quorum(replica));
     found |= IF(OBSTACLE_LEARNER, paxos_config_of(replica_core(replica))->is_guest != 0);
@@ -136,7 +130,7 @@ const char *unavailability_describe(const struct replica *replica)
     uint32_t among =
         (UNAVAILABILITY_UNREADY & ~OBSTACLE_NO_QUORUM) | OBSTACLE_QUORUM_SILENT;
     return unavailability_find(replica, UNAVAILABILITY_UNREADY) != 0
-               ? operator_text(replica, unavailability_find(replica, among))
+               ? find_row(unavailability_find(replica, among))->text
                : "";
 }
 

@@ -30,9 +30,12 @@ enum obstacle {
     OBSTACLE_STALLED = 1 << 15,
     OBSTACLE_NO_VOTE = 1 << 16, // the leader is to promote it
     OBSTACLE_CATCHING_UP = 1 << 17,
-    OBSTACLE_CUT_OFF = 1 << 18, // from a leader that serves the other nodes (H4)
-    OBSTACLE_DISK = 1 << 19,    // its own disk is the reason for that
+    OBSTACLE_CUT_OFF = 1 << 18, // from a leader that serves the other nodes (H4, H8)
+    OBSTACLE_FULL_DISK = 1 << 19,
+    OBSTACLE_STUCK_DISK = 1 << 20,
 
+    // Its own disk keeps it from following the leader (H8).
+    UNAVAILABILITY_DISK = OBSTACLE_FULL_DISK | OBSTACLE_STUCK_DISK,
     // These are found only on a node with a leader and no other obstacle.
     UNAVAILABILITY_DELAYS = OBSTACLE_STALLED | OBSTACLE_NO_VOTE | OBSTACLE_CATCHING_UP,
     // Waiting for the other nodes makes no sense.
@@ -45,8 +48,8 @@ enum obstacle {
         OBSTACLE_NO_STATE | OBSTACLE_RECEIVING | OBSTACLE_REPLAYING,
     // A write or a linearizable read would not be served now (H1).
     UNAVAILABILITY_UNREADY = UNAVAILABILITY_HOPELESS | UNAVAILABILITY_STARTING |
-                             UNAVAILABILITY_DELAYS | OBSTACLE_DISK | OBSTACLE_LEARNER |
-                             OBSTACLE_RECEIVING | OBSTACLE_REPLAYING |
+                             UNAVAILABILITY_DELAYS | UNAVAILABILITY_DISK |
+                             OBSTACLE_LEARNER | OBSTACLE_RECEIVING | OBSTACLE_REPLAYING |
                              OBSTACLE_LOST_SLOTS | OBSTACLE_NO_LEADER | OBSTACLE_UNHAPPY,
 };
 

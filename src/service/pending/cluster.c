@@ -61,7 +61,7 @@ bool cluster_is_full(const struct replica *replica)
            paxos_lacks_space(replica_core(replica));
 }
 
-/* A node reports its own full disk even while it serves, because that will not last (H4). */
+/* A node reports its own full disk even while it serves, because that will not last (H8). */
 static bool reports_full(const struct replica *replica)
 {
     return cluster_is_full(replica) || replica_storage_of(replica).space_error != NULL;

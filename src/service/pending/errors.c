@@ -355,12 +355,11 @@ static void add_no_leader(const struct replica *replica, struct error *out)
         is_cut_off ? replica_liveness_of(replica)->missed_leader : view->leader_seat;
     if (paxos_is_held_by_disk(replica_core(replica))) {
         bool is_full = replica_storage_of(replica).space_error != NULL;
-        error_add(
-            out,
-            "%s cannot follow the leader because its disk is %s. Nothing was "
-            "applied; use another node, and %s that disk. Local reads "
-            "(consistency=local) still work, and renewals if a quorum stores writes",
-            own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
+        error_add(out,
+                  "%s cannot follow the leader because its disk is %s. Nothing was "
+                  "applied; use another node, and %s that disk. Local reads "
+                  "(consistency=local) still work",
+                  own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
     } else if (is_cut_off ||
                (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX)) {
         error_add(out,

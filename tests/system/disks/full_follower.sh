@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # needs: root
-# Another program fills the volume of one node. That node serves its clients, and then lets them go (H4).
+# Another program fills the volume of one node. While the data grows, that node serves its clients, and then lets them go (H8).
 [ -n "${is_inside:-}" ] || exec unshare --mount env is_inside=1 bash "$0"
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -53,9 +53,9 @@ is "a balancer leads a client to the node" "stored $(ask_etcd maintenance/status
 
 head -c 1000000 /dev/zero >"$work/large"
 served_when_full=0
-for _ in {1..300}; do
+for i in {1..300}; do
     head -c 250M /dev/zero >>"$work/volume/other" 2>/dev/null
-    status=$(code -XPUT "$(url 0)/large?timeout=15s" --data-binary "@$work/large")
+    status=$(code -XPUT "$(url 0)/large/$i?timeout=15s" --data-binary "@$work/large")
     [[ $status = 20? ]] || break
     grep -q event=disk_full "$work/node-0.log" && served_when_full=1
 done
@@ -68,7 +68,7 @@ until_true 20 put_balanced
 like "the balancer's client reaches another node" ^stored "$balanced"
 with_python() { # TARGET AUTHORITY CALL...: makes each call with a new client, and prints how it ends
     /usr/bin/python3 -c 'import etcd3, sys
-calls = {"put": lambda client: client.put("named", "v"), "renew": lambda client: list(client.refresh_lease(7))}
+calls = {"put": lambda client: client.put("named", "v"), "read": lambda client: client.get("lock", serializable=True)}
 options = [("grpc.default_authority", sys.argv[2]), ("grpc.use_local_subchannel_pool", 1)]
 for call in sys.argv[3:]:
     with etcd3.client(*sys.argv[1].rsplit(":", 1), timeout=10, grpc_options=options) as client:
@@ -80,15 +80,15 @@ for call in sys.argv[3:]:
 }
 is "a client with one name for all nodes takes the next address" "failed ok" \
     "$(with_python "ipv4:$(etcd_address 0),$(etcd_address 1)" etcd.test:2379 put put)"
-is "a client that has named this node still renews after a refusal" "failed ok" \
-    "$(with_python "$(etcd_address 0)" "$(etcd_address 0)" put renew)"
+is "a client that has named this node still reads locally after a refusal" "failed ok" \
+    "$(with_python "$(etcd_address 0)" "$(etcd_address 0)" put read)"
 is "no probe passes" "503 503 503" \
     "$(code "$(url 0)/-/ready") $(code "$(etcd_address 0)/readyz") $(code "$(etcd_address 0)/health")"
 as_patroni() { code -A Patroni/3.0.2 -m "$1" "$(etcd_address 0)/v3/$2" -d "$3"; }
-is "Patroni renews, but its read times out, which moves it" "200 000" \
-    "$(as_patroni 6 lease/keepalive '{"ID":7}') $(as_patroni 0.5 kv/range '{"key":"aw==","serializable":true}')"
-like "it still renews" '"TTL":"600"' "$(ask_etcd lease/keepalive '{"ID":7}')"
-is "and serves local reads" held "$(get 0 lock '?consistency=local')"
+is "Patroni's calls time out, which moves it" "000 000" \
+    "$(as_patroni 0.5 lease/keepalive '{"ID":7}') $(as_patroni 0.5 kv/range '{"key":"aw==","serializable":true}')"
+like "it renews no lease" 'no leader can be reached' "$(ask_etcd lease/keepalive '{"ID":7}')"
+is "but serves local reads" held "$(get 0 lock '?consistency=local')"
 all=$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)
 is "etcdctl takes another node" OKOKOKOKOKOK \
     "$(for _ in {1..6}; do etcdctl --endpoints "$all" put moved v 2>/dev/null; done | tr -d '\n')"

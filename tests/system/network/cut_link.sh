@@ -24,6 +24,8 @@ until_true 10 eval 'nft list chain ip links input | grep -q "packets [1-9]"'
 nft "flush chain ip links input
      add rule ip links input ip saddr $(host $follower) ip daddr $(host "$leader") drop
      add rule ip links input ip saddr $(host "$leader") ip daddr $(host $follower) drop"
+/usr/bin/python3 "$here/etcd/lists.py" "$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)" >"$work/lists" 2>&1 &
+lists=$!
 like "a read is refused long before its deadline, with the link's two ends" \
     "link between n$follower and the leader n$leader .* use another node" "$(get $follower k '?timeout=60s')"
 like "so is a put of etcd's API" "etcdserver: no leader" "$(ask_etcd $follower kv/put '{"key":"aw=="}')"
@@ -33,7 +35,8 @@ is "etcdctl repeats its puts on the next node" OKOKOKOKOKOK \
     "$(for _ in {1..6}; do etcdctl --endpoints "$both" put moved v 2>/dev/null; done | tr -d '\n')"
 is "a local read is served" v "$(get $follower k '?consistency=local')"
 is "the other follower serves" v "$(get_until $(((leader + 2) % 3)) k)"
-wait $watch
+wait $watch $lists
+is "streams of ranges go to the other nodes, also those that have waited" "200 lists" "$(cat "$work/lists")"
 like "a watch that demands a leader ends with an error after which Go's client resumes it" \
     '"consens: no leader can be reached' "$(cat "$work/watch")"
 third=$(((leader + 2) % 3))

@@ -50,6 +50,7 @@ static _Thread_local struct etcd_caller
 static struct {
     bool is_secure;
     atomic_bool is_held; // the engine does not respond
+    atomic_bool is_cut_off;
     atomic_uint link_count;
     atomic_uint call_count;
     atomic_uint request_count;
@@ -63,6 +64,7 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
         {"/etcdserverpb.KV/Put", .request = &pb__put_request__descriptor},
         {"/Put", .request = &pb__put_request__descriptor},
         {"/Get", .request = &pb__put_request__descriptor},
+        {"/List", .request = &pb__put_request__descriptor, .gives_stream = true},
         {"/Login", .request = &pb__put_request__descriptor, .is_public = true},
         {"/Renew", .request = &pb__put_request__descriptor, .takes_stream = true,
          .gives_stream = true},
@@ -209,7 +211,7 @@ void etcd_call_receive(struct etcd_call *call,
 bool etcd_is_cut_off(const struct etcd *etcd)
 {
     (void)etcd;
-    return false;
+    return fake.is_cut_off;
 }
 
 bool etcd_may_name_others(const struct etcd *etcd, struct cs_view authority)
