@@ -426,7 +426,8 @@ static int compare(struct rollback *rollback)
 
 /*
  * Finds a node that can read the keys at this revision (0: now), as --at does, so that the command
- * which confirms a time works too. Returns the exit code.
+ * which confirms a time works too. The export has a client of its own, so it must be told that
+ * node even if the first answer suffices. Returns the exit code.
  */
 static int check_revision(struct rollback *rollback, uint64_t revision)
 {
@@ -434,7 +435,8 @@ static int check_revision(struct rollback *rollback, uint64_t revision)
     struct canvass canvass = {0};
     consens_request_t *list = hints_request_revision(remote, revision);
     consens_future_t *future = consens_send(rollback->reverts.client, list);
-    if (consens_future_get(future)->code == CONSENS_CHANGES_LOST &&
+    const bool lacks_node = revision > 0 && remote->preferred.name[0] == '\0';
+    if ((consens_future_get(future)->code == CONSENS_CHANGES_LOST || lacks_node) &&
         canvass_open(remote, &canvass) == CLI_OK) {
         (void)canvass_ask(&canvass, list, canvass_is_readable, &future,
                           &remote->preferred);
@@ -530,13 +532,13 @@ export_both(struct rollback *rollback, const struct remote *given, uint64_t revi
     struct states *states = &rollback->states;
     const char *at = given->values[OPTION_AT];
     uint64_t time_s = clock_wall_us() / 1000000;
-    int code = at != NULL ? at_resolve(&rollback->remote, at, &revision)
-                          : check_revision(rollback, revision);
+    int code = at != NULL ? at_resolve(&rollback->remote, at, &revision) : CLI_OK;
     if (at != NULL && code == CLI_NOT_APPLIED &&
         local_time_parse(at, time_s, &time_s, &(struct error){0})) {
         hints_explain_backups(&rollback->remote, time_s);
     }
     rollback->confirmation.revision = revision;
+    code = code == CLI_OK ? check_revision(rollback, revision) : code;
     code = code == CLI_OK ? states_export(states, STATE_BEFORE, NULL) : code;
     if (code == CLI_OK) {
         code = given->backup != NULL ? states_export(states, STATE_WANTED, given->backup)

@@ -55,6 +55,7 @@ int states_export(struct states *states, enum state_id id, const char *backup)
 {
     struct remote source = *states->remote;
     source.backup = backup;
+    source.preferred = (struct endpoint){0}; // any node has the present
     return export_from(states, id, &source);
 }
 
