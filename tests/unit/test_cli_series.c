@@ -1,7 +1,6 @@
 /* The backups that `snapshot save DIR` leaves, and the one that is found for a time. */
 #include "cli/admin/snapshot_series.h"
 #include "unit/support/backup_file.h"
-#include "wal/fields.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -113,8 +112,7 @@ static void assert_found(int time_s, int expected_s)
 {
     struct series_backup backup;
     struct error error;
-    assert_true(series_find(".", field_format_id(OURS).text, (uint64_t)(START + time_s),
-                            &backup, &error));
+    assert_true(series_find(".", OURS.high, (uint64_t)(START + time_s), &backup, &error));
     assert_string_equal(backup.path, path_at(expected_s));
     assert_int_equal(backup.time_s, START + expected_s);
 }
@@ -123,8 +121,8 @@ static void assert_not_found(const char *directory, int time_s, const char *word
 {
     struct series_backup backup;
     struct error error;
-    assert_false(series_find(directory, field_format_id(OURS).text,
-                             (uint64_t)(START + time_s), &backup, &error));
+    assert_false(
+        series_find(directory, OURS.high, (uint64_t)(START + time_s), &backup, &error));
     assert_non_null(strstr(error.text, words));
 }
 
@@ -154,7 +152,8 @@ static struct series series_at(int time_s)
                             .keep_count = 7,
                             .keep_days = 7,
                             .keep_hours = 24,
-                            .keeps_nonempty = true};
+                            .keeps_nonempty = true,
+                            .handle = -1};
     (void)snprintf(series.path, sizeof series.path, "%s", path_at(time_s));
     return series;
 }
@@ -263,18 +262,106 @@ static void a_pause_or_a_wrong_clock_costs_at_most_a_day(void **state)
     assert_days_from(3);
 }
 
-static void short_of_space_the_oldest_hourly_backups_go_first(void **state)
+/* The disk space of so many empty backups. */
+static uint64_t space_of(uint64_t count)
+{
+    struct stat status;
+    add_empty(-DAY, OURS);
+    assert_true(stat(path_at(-DAY), &status) == 0 && unlink(path_at(-DAY)) == 0);
+    return count * (uint64_t)status.st_blocks * 512;
+}
+
+static void short_of_space_hourly_backups_go_before_the_oldest_days(void **state)
 {
     (void)state;
     const struct series series = series_at(NOON + 1);
     run_until_noon();
-    add_empty(NOON - 1, (struct paxos_id){.low = 9});
     series_prune(&series, OURS, 1);
     assert_true(!exists(NOON - DAY) && exists(NOON - DAY + HOUR));
-    series_prune(&series, (struct paxos_id){0}, UINT64_MAX);
+    series_prune(&series, OURS, space_of(22));
     assert_days_from(2);
-    assert_true(exists(NOON) && exists(NOON - 1));
-    assert_int_equal(count_files(), 8 + 2);
+    assert_int_equal(count_files(), 9);
+    series_prune(&series, OURS, 1);
+    assert_days_from(3);
+    series_prune(&series, OURS, 1);
+    series_prune(&series, OURS, 1);
+    assert_days_from(4);
+    assert_true(exists(NOON));
+    assert_int_equal(count_files(), 7);
+}
+
+static void only_the_retention_deletes_if_no_deletion_makes_room(void **state)
+{
+    (void)state;
+    struct series series = series_at(NOON + 1);
+    run_until_noon();
+    add_empty(0, OURS);
+    series_prune(&series, OURS, space_of(26) + 1);
+    assert_false(exists(0));
+    assert_int_equal(count_files(), 32);
+    series.keep_count = 0; // the days alone also keep seven
+    series_prune(&series, OURS, space_of(25) + 1);
+    assert_int_equal(count_files(), 32);
+    add_empty(0, OURS);
+    series_prune(&series, OURS, space_of(26));
+    assert_int_equal(count_files(), 7);
+}
+
+static void only_the_new_backups_cluster_makes_room(void **state)
+{
+    (void)state;
+    const struct series series = series_at(NOON + 1);
+    const struct paxos_id others[] = {{0}, {OURS.high, 9}, {9, OURS.low}};
+    run_until_noon();
+    add_empty(0, OURS);
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        series_prune(&series, others[i], 1);
+        assert_int_equal(count_files(), 33);
+    }
+}
+
+static void a_backup_with_a_second_link_makes_no_room(void **state)
+{
+    (void)state;
+    const struct series series = series_at(NOON + 1);
+    run_until_noon();
+    assert_int_equal(link(path_at(NOON - DAY), "link"), 0);
+    series_prune(&series, OURS, space_of(25));
+    assert_int_equal(count_files(), 32 + 1);
+    series_prune(&series, OURS, 1);
+    assert_true(exists(NOON - DAY) && !exists(NOON - DAY + HOUR));
+}
+
+static void damaged_newest_backups_displace_no_intact_one(void **state)
+{
+    (void)state;
+    struct series series = series_at(DAY);
+    series.keep_count = 1;
+    series.keep_days = series.keep_hours = 0;
+    series.keeps_nonempty = false;
+    add_empty(0, OURS);
+    add_empty(1, OURS);
+    add_damaged(2);
+    add_damaged(3);
+    series_prune(&series, OURS, 1);
+    assert_true(!exists(0) && exists(1) && exists(2) && exists(3));
+}
+
+static void room_for_eight_backups_is_enough_for_every_run(void **state)
+{
+    (void)state;
+    const int end = 12 * DAY;
+    for (int at = 0; at <= end; at += 4 * HOUR) {
+        const struct series series = series_at(at);
+        if (count_files() == 8) {
+            series_prune(&series, OURS, space_of(1));
+            assert_int_equal(count_files(), 7);
+        }
+        run_at(at);
+    }
+    for (int day = 0; day < 7; day++) {
+        assert_true(exists(end - day * DAY));
+    }
 }
 
 static void short_of_space_the_count_and_the_last_keys_stay(void **state)
@@ -286,7 +373,9 @@ static void short_of_space_the_count_and_the_last_keys_stay(void **state)
     }
     backup_file_write(1);
     assert_int_equal(rename(BACKUP_NAME, path_at(HOUR)), 0);
-    series_prune(&series, OURS, UINT64_MAX);
+    series_prune(&series, OURS, space_of(4));
+    assert_int_equal(count_files(), 10);
+    series_prune(&series, OURS, space_of(3));
     assert_true(exists(HOUR));
     assert_int_equal(count_files(), 7);
 }
@@ -304,7 +393,12 @@ int main(void)
         IN_DIRECTORY(extra_and_failed_runs_displace_no_day_and_no_hour),
         IN_DIRECTORY(an_uneven_schedule_gets_no_gap_above_an_hour),
         IN_DIRECTORY(a_pause_or_a_wrong_clock_costs_at_most_a_day),
-        IN_DIRECTORY(short_of_space_the_oldest_hourly_backups_go_first),
+        IN_DIRECTORY(short_of_space_hourly_backups_go_before_the_oldest_days),
+        IN_DIRECTORY(only_the_retention_deletes_if_no_deletion_makes_room),
+        IN_DIRECTORY(only_the_new_backups_cluster_makes_room),
+        IN_DIRECTORY(a_backup_with_a_second_link_makes_no_room),
+        IN_DIRECTORY(damaged_newest_backups_displace_no_intact_one),
+        IN_DIRECTORY(room_for_eight_backups_is_enough_for_every_run),
         IN_DIRECTORY(short_of_space_the_count_and_the_last_keys_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,13 +23,17 @@
 #include "client/request.h"
 #include "snapshot/file.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
+#define SPACE_ADVICE "Enlarge the disk, or move the backups to another one"
+
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
     SKIP_MS = 1000,             // libconsens tries the next node after this time
+    FREEING_MS_MAX = 10 * 1000, // XFS frees the space of deleted files in the background
     MIB = 1024 * 1024,
     // A node needs three times its data and this much (capacity.md). It already has one snapshot.
     NODE_BASE_BYTES = 350 * MIB,
@@ -237,10 +241,19 @@ static int check_part(struct save *save, const struct consens_answer *answer)
     return code == CLI_OK && answer->value_bytes == 0 ? fail_damaged(save) : code;
 }
 
+/* UINT64_MAX if no file is written, or its file system has no size. */
+static uint64_t find_free_bytes(const struct save *save)
+{
+    struct statvfs disk;
+    bool has_size = fstatvfs(save->output.staging, &disk) == 0 && disk.f_blocks > 0;
+    return has_size ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
+}
+
 static int write_part(struct save *save, struct cs_view part)
 {
     struct error error;
     if (!output_write(&save->output, part.data, part.bytes, &error)) {
+        error_add(&error, "%s", find_free_bytes(save) < MIB ? ". " SPACE_ADVICE : "");
         return fail_output(&error);
     }
     if (save->has_progress) {
@@ -251,18 +264,11 @@ static int write_part(struct save *save, struct cs_view part)
     return CLI_OK;
 }
 
-/* UINT64_MAX if no file is written, or its file system has no size. */
-static uint64_t find_free_bytes(const struct save *save)
-{
-    struct statvfs disk;
-    bool has_size = fstatvfs(save->output.staging, &disk) == 0 && disk.f_blocks > 0;
-    return has_size ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
-}
-
 /*
  * Prunes the series if space is short: hourly backups, and those of runs whose --then has failed,
- * would otherwise block all later runs. With --leave-space, refuses a backup that would take the
- * space that a node on this disk needs.
+ * would otherwise block all later runs. Only the new backup's header tells which cluster's backups
+ * may go, and how much must. With --leave-space, refuses a backup that would take the space that a
+ * node on this disk needs. Before the header, it refuses only if no pruning could help.
  */
 static bool make_space(const struct save *save, struct error *out_error)
 {
@@ -271,18 +277,23 @@ static bool make_space(const struct save *save, struct error *out_error)
     unsigned long long needed_bytes =
         bytes + (leaves_space ? NODE_COPIES * bytes + NODE_BASE_BYTES : 0);
     unsigned long long free_bytes = find_free_bytes(save);
-    bool may_prune = save->series.keep_days > 0 ||
-                     (save->series.keep_count > 0 && leaves_space && bytes > 0);
-    if (may_prune && free_bytes < needed_bytes) {
-        series_prune(&save->series, save->head.cluster_id, needed_bytes - free_bytes);
-        free_bytes = find_free_bytes(save);
+    bool may_prune =
+        save->series.keep_days > 0 || (save->series.keep_count > 0 && leaves_space);
+    if (may_prune && bytes > 0 && free_bytes < needed_bytes) {
+        bool has_room =
+            series_prune(&save->series, save->head.cluster_id, needed_bytes - free_bytes);
+        uint64_t deadline_ms = clock_now_ms() + (has_room ? FREEING_MS_MAX : 0);
+        while ((free_bytes = find_free_bytes(save)) < needed_bytes &&
+               clock_now_ms() < deadline_ms) {
+            (void)poll(NULL, 0, 10);
+        }
     }
     return !leaves_space || free_bytes >= needed_bytes ||
+           (bytes == 0 && free_bytes + save->series.stored_bytes >= needed_bytes) ||
            error_set(
                out_error,
                "nothing was saved: the disk has %llu MiB free, but --leave-space needs "
-               "at least %llu MiB for the backup and a node. Enlarge the disk, or move "
-               "the backups to another one",
+               "at least %llu MiB for the backup and a node. " SPACE_ADVICE,
                free_bytes / MIB, (needed_bytes + MIB - 1) / MIB);
 }
 
@@ -478,6 +489,7 @@ static int publish(struct save *save, struct series *series)
     output_close(&save->output);
     if (series != NULL) {
         (void)printf("saved %s\n", series->path);
+        series_check_dates(series->directory, save->head.cluster_id);
     }
     const char *then = save->options.then;
     bool is_done =
@@ -490,10 +502,8 @@ static int save_to(struct save *save, const char *path)
 {
     struct error error;
     struct series *series = save->series.directory != NULL ? &save->series : NULL;
-    if (series != NULL && !series_open(series, &error)) {
-        return fail_output(&error);
-    }
-    if (!output_open_backup(&save->output, series != NULL ? series->path : path,
+    if ((series != NULL && !series_open(series, &error)) ||
+        !output_open_backup(&save->output, series != NULL ? series->path : path,
                             &error)) {
         return fail_output(&error);
     }
@@ -503,7 +513,7 @@ static int save_to(struct save *save, const char *path)
             "consens snapshot: --then needs a command, and a regular file as the target");
         return CLI_USAGE;
     }
-    // The size is not known yet, but a node counts a small backup as served with its first part.
+    // A node counts a small backup as served with its first part, so a hopeless run asks for none.
     if (!make_space(save, &error)) {
         return fail_output(&error);
     }

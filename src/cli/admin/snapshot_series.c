@@ -1,5 +1,5 @@
 /* snapshot_series.c - names and rotates the backups of `consens snapshot save DIR --keep N`. */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): strptime(), timegm()
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): strptime, timegm, syncfs
 #include "cli/admin/snapshot_series.h"
 
 #include "base/alloc.h"
@@ -7,7 +7,6 @@
 #include "base/extremes.h"
 #include "base/log.h"
 #include "base/state_record.h"
-#include "base/text.h"
 #include "base/timestamp.h"
 #include "kv/records/record.h"
 #include "snapshot/file.h"
@@ -63,12 +62,12 @@ static int choose_name(struct series *series)
     return EEXIST;
 }
 
-/* ---- leftovers ---- */
-
-static int is_staging(const struct dirent *entry)
+static int is_backup(const struct dirent *entry)
 {
-    return output_is_staging_name(entry->d_name);
+    return fnmatch(PATTERN, entry->d_name, 0) == 0;
 }
+
+/* ---- the directory ---- */
 
 /* A running command holds the lock of its staging file. */
 static void remove_if_abandoned(const struct series *series, const char *name)
@@ -87,14 +86,21 @@ bool series_open(struct series *series, struct error *out_error)
 {
     struct dirent **entries = NULL;
     series->handle = open(series->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int count = series->handle >= 0
-                    ? scandir(series->directory, &entries, is_staging, alphasort)
-                    : -1;
+    // Two runs must not delete each other's backup, nor count on the same free space. Some network
+    // file systems have no such lock.
+    (void)flock(series->handle, LOCK_EX);
+    int count = scandir(series->directory, &entries, NULL, NULL); // fails if open() did
     if (count < 0) {
         return fail(series, errno, out_error);
     }
     for (int i = 0; i < count; i++) {
-        remove_if_abandoned(series, entries[i]->d_name);
+        struct stat status;
+        if (output_is_staging_name(entries[i]->d_name)) {
+            remove_if_abandoned(series, entries[i]->d_name);
+        } else if (is_backup(entries[i]) &&
+                   fstatat(series->handle, entries[i]->d_name, &status, 0) == 0) {
+            series->stored_bytes += (uint64_t)status.st_blocks * S_BLKSIZE;
+        }
         free(entries[i]);
     }
     free((void *)entries);
@@ -106,8 +112,6 @@ bool series_open(struct series *series, struct error *out_error)
 
 bool series_commit(struct series *series, struct output *output, struct error *out_error)
 {
-    // Two runs must not delete each other's backup. Some network file systems have no such lock.
-    (void)flock(series->handle, LOCK_EX);
     int error = choose_name(series);
     if (error != 0) {
         return fail(series, error, out_error);
@@ -117,11 +121,6 @@ bool series_commit(struct series *series, struct output *output, struct error *o
 }
 
 /* ---- the old backups ---- */
-
-static int is_backup(const struct dirent *entry)
-{
-    return fnmatch(PATTERN, entry->d_name, 0) == 0;
-}
 
 /* A name is chosen after the download, so the content is never from a later second. */
 static uint64_t time_of(const char *name)
@@ -169,12 +168,14 @@ static enum contents find_contents(struct snapshot_reader *reader)
     return series_count_keys(reader) > 0 ? EXPIRING_KEYS : NO_KEYS;
 }
 
-enum need { SURPLUS, SPARE, NEEDED }; // a spare backup stays unless space is short
+// SPARE and then OLDEST_DAY backups become EARLY if space is short, and otherwise stay.
+enum need { SURPLUS, EARLY, SPARE, OLDEST_DAY, NEEDED };
 
 struct old_backup {
     char name[NAME_BYTES];
     uint64_t time_s;
-    uint64_t bytes;
+    uint64_t revision;
+    uint64_t bytes; // of disk space that its deletion frees
     enum contents best_newer;
     bool is_last_with_keys;
     enum need need;
@@ -182,7 +183,7 @@ struct old_backup {
 
 struct rotation {
     const struct series *series;
-    struct paxos_id cluster_id; // zero: that of the newest backup
+    struct paxos_id cluster_id; // of the new backup
     uint64_t new_count;         // 1 if the new backup has been saved, else 0
     uint64_t missing_bytes;     // of disk space
     uint64_t now_s;
@@ -218,17 +219,16 @@ read_backup(struct rotation *rotation, const char *name, struct old_backup *out)
     struct snapshot_reader reader;
     snapshot_file_init(&file, path.text);
     bool is_open = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK;
-    if (is_open && id_is_none(rotation->cluster_id)) {
-        rotation->cluster_id = reader.head.cluster_id;
-    }
     bool is_ours = is_open && id_equal(reader.head.cluster_id, rotation->cluster_id);
     enum contents own =
         is_ours && rotation->best < LASTING_KEYS ? find_contents(&reader) : NO_KEYS;
-    snapshot_reader_close(&reader);
+    const uint64_t blocks = status.st_nlink == 1 ? (uint64_t)status.st_blocks : 0;
     *out = (struct old_backup){.time_s = time_of(name),
-                               .bytes = (uint64_t)status.st_size,
+                               .revision = reader.head.revision,
+                               .bytes = blocks * S_BLKSIZE,
                                .best_newer = rotation->best,
                                .is_last_with_keys = own > rotation->best};
+    snapshot_reader_close(&reader);
     (void)snprintf(out->name, sizeof out->name, "%.*s", NAME_BYTES - 1, name);
     rotation->best = out->is_last_with_keys ? own : rotation->best;
     return is_ours;
@@ -265,14 +265,20 @@ static bool list_backups(struct rotation *rotation, struct error *out_error)
     return true;
 }
 
-/* A day's first backup outlasts the others of that day, so a damaged one must not count. */
-static void omit_damaged_firsts(struct rotation *rotation)
+/*
+ * A day's first backup outlasts the others of that day, and the newest outlasts all while the new
+ * one may still fail. So a damaged one must not count. Its file stays.
+ */
+static void omit_damaged(struct rotation *rotation)
 {
     struct old_backup *backups = rotation->backups;
-    for (size_t i = rotation->count; i-- > 1 && rotation->series->keep_days > 0;) {
+    for (size_t i = rotation->count; rotation->count > 1 && i-- > 0;) {
         const uint64_t day = backups[i].time_s / DAY_S;
-        if (backups[i - 1].time_s / DAY_S != day ||
-            (i + 1 < rotation->count && backups[i + 1].time_s / DAY_S == day)) {
+        const bool leads_day =
+            i > 0 && rotation->series->keep_days > 0 &&
+            backups[i - 1].time_s / DAY_S == day &&
+            (i + 1 == rotation->count || backups[i + 1].time_s / DAY_S != day);
+        if (!leads_day && (i > 0 || rotation->new_count > 0)) {
             continue;
         }
         const struct path path = path_of(rotation->series, backups[i].name);
@@ -283,6 +289,7 @@ static void omit_damaged_firsts(struct rotation *rotation)
             log_message("consens snapshot: this backup does not count: %s", report.error);
             memmove(&backups[i], &backups[i + 1],
                     (--rotation->count - i) * sizeof *backups);
+            i = larger(i, 1); // the next one has become the newest
         }
     }
 }
@@ -294,6 +301,7 @@ static uint64_t choose_needs(struct rotation *rotation)
     uint64_t kept_count = rotation->new_count;
     uint64_t newer_s = rotation->now_s; // of the last backup that stays
     uint64_t days = 0;
+    uint64_t rank = 0; // among the newest backup and the daily ones
     for (size_t i = 0; i < rotation->count; i++) {
         struct old_backup *backup = &rotation->backups[i];
         uint64_t older_s = i + 1 < rotation->count ? backup[1].time_s : 0;
@@ -304,10 +312,10 @@ static uint64_t choose_needs(struct rotation *rotation)
         bool is_recent = series->keep_hours > 0 && rotation->now_s - backup->time_s <
                                                        (series->keep_hours + 1) * HOUR_S;
         if (kept_count == 0 || (begins_day && days <= series->keep_days)) {
-            backup->need = NEEDED;
+            backup->need = ++rank > larger(series->keep_days, 1) ? OLDEST_DAY : NEEDED;
         } else if (kept_count < series->keep_count ||
                    (is_recent && newer_s - older_s > HOUR_S)) {
-            backup->need = backup->is_last_with_keys ? NEEDED : SPARE;
+            backup->need = SPARE;
         } else {
             continue;
         }
@@ -327,7 +335,7 @@ static bool delete_backup(struct rotation *rotation,
                      backup->best_newer == EXPIRING_KEYS ? " that do not expire" : "");
     } else if (unlink(path.text) == 0) {
         (void)printf("deleted %s%s\n", path.text,
-                     backup->need == SPARE ? " early, because space is short" : "");
+                     backup->need == EARLY ? " early, because space is short" : "");
         rotation->missing_bytes -= smaller(rotation->missing_bytes, backup->bytes);
     } else if (errno != ENOENT) {
         return error_set(out_error,
@@ -337,10 +345,28 @@ static bool delete_backup(struct rotation *rotation,
     return true;
 }
 
+/* Chooses the backups that make room, oldest first. False: all of them together do not suffice. */
+static bool choose_early(struct rotation *rotation, uint64_t kept_count)
+{
+    for (enum need need = SPARE; need < NEEDED; need++) {
+        for (size_t i = rotation->count; i-- > 0 && rotation->missing_bytes > 0;) {
+            struct old_backup *backup = &rotation->backups[i];
+            if (backup->need == need && backup->bytes > 0 && !backup->is_last_with_keys &&
+                kept_count > rotation->series->keep_count) {
+                backup->need = EARLY;
+                rotation->missing_bytes -=
+                    smaller(rotation->missing_bytes, backup->bytes);
+                kept_count--;
+            }
+        }
+    }
+    return rotation->missing_bytes == 0;
+}
+
 static bool rotate(struct rotation *rotation, struct error *out_error)
 {
     bool is_done = list_backups(rotation, out_error);
-    omit_damaged_firsts(rotation);
+    omit_damaged(rotation);
     uint64_t kept_count = choose_needs(rotation);
     for (size_t i = 0; i < rotation->count; i++) {
         if (rotation->backups[i].need == SURPLUS) {
@@ -348,22 +374,22 @@ static bool rotate(struct rotation *rotation, struct error *out_error)
                 delete_backup(rotation, &rotation->backups[i], out_error) && is_done;
         }
     }
-    for (size_t i = rotation->count; i-- > 0 && rotation->missing_bytes > 0;) {
-        if (rotation->backups[i].need == SPARE &&
-            kept_count > rotation->series->keep_count &&
-            delete_backup(rotation, &rotation->backups[i], out_error)) {
-            kept_count--;
+    const bool makes_room = choose_early(rotation, kept_count);
+    for (size_t i = rotation->count; i-- > 0 && makes_room;) {
+        if (rotation->backups[i].need == EARLY) {
+            (void)delete_backup(rotation, &rotation->backups[i], out_error);
         }
     }
     free(rotation->backups);
     return is_done;
 }
 
-void series_prune(const struct series *series, struct paxos_id cluster_id, uint64_t bytes)
+bool series_prune(const struct series *series, struct paxos_id cluster_id, uint64_t bytes)
 {
-    struct error ignored;
-    (void)rotate(&(struct rotation){series, cluster_id, .missing_bytes = bytes},
-                 &ignored);
+    struct rotation rotation = {series, cluster_id, .missing_bytes = bytes};
+    (void)rotate(&rotation, &(struct error){0});
+    (void)syncfs(series->handle); // btrfs frees the space only with its next commit
+    return rotation.missing_bytes == 0;
 }
 
 bool series_rotate(const struct series *series,
@@ -383,23 +409,38 @@ void series_close(struct series *series)
 
 /* ---- the backup for a time ---- */
 
-/* Sets the backup's revision, or keeps in `foreign` the first path of another cluster's. */
+void series_check_dates(const char *directory, struct paxos_id cluster_id)
+{
+    const struct series unnamed = {.directory = directory, .path = "/"}; // lists them all
+    struct rotation all = {&unnamed, cluster_id, .new_count = 1};
+    (void)list_backups(&all, &(struct error){0});
+    for (size_t i = 1; i < all.count; i++) {
+        if (all.backups[i].revision > all.backups[i - 1].revision) {
+            log_message("consens: warning: %s/%s has a later date than %s, but a lower "
+                        "revision. A clock was wrong, so a choice by date may give an "
+                        "older or a newer state. Check the clock, and correct the names",
+                        directory, all.backups[i - 1].name, all.backups[i].name);
+        }
+    }
+    free(all.backups);
+}
+
+/* Sets the backup's header, or keeps in `foreign` the first path of another cluster's. */
 static bool
-is_usable(struct series_backup *backup, const char *cluster_id, struct error *foreign)
+is_usable(struct series_backup *backup, uint64_t cluster, struct error *foreign)
 {
     struct snapshot_file file;
     struct snapshot_reader reader;
     struct snapshot_report report;
     snapshot_file_init(&file, backup->path);
     enum wal_status status = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST);
-    if (status == WAL_OK &&
-        !text_begins(field_format_id(reader.head.cluster_id).text, cluster_id)) {
+    if (status == WAL_OK && reader.head.cluster_id.high != cluster) {
         snapshot_reader_close(&reader);
         error_add(foreign, "%s", foreign->text[0] == '\0' ? backup->path : "");
         return false;
     }
     status = snapshot_verify_open(&reader, status, &report);
-    backup->revision = report.head.revision;
+    backup->head = report.head;
     if (status != WAL_OK) {
         log_message("consens: skipping a backup: %s", report.error);
     }
@@ -407,7 +448,7 @@ is_usable(struct series_backup *backup, const char *cluster_id, struct error *fo
 }
 
 bool series_find(const char *directory,
-                 const char *cluster_id,
+                 uint64_t cluster,
                  uint64_t time_s,
                  struct series_backup *out_backup,
                  struct error *out_error)
@@ -426,7 +467,7 @@ bool series_find(const char *directory,
             out_backup->time_s = time_of(entries[i]->d_name);
             (void)snprintf(out_backup->path, sizeof out_backup->path, "%s/%s", directory,
                            entries[i]->d_name);
-            is_found = is_usable(out_backup, cluster_id, &foreign);
+            is_found = is_usable(out_backup, cluster, &foreign);
         }
         free(entries[i]);
     }

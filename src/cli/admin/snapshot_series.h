@@ -25,21 +25,27 @@ struct series {
     const char *directory;
     uint64_t keep_count; // each 0 if it is not given
     uint64_t keep_days;
-    uint64_t keep_hours; // only with keep_days
-    bool keeps_nonempty; // the newest backup with keys stays, even beyond the count
-    int handle;          // of the directory; -1: not open
+    uint64_t keep_hours;   // only with keep_days
+    bool keeps_nonempty;   // the newest backup with keys stays, even beyond the count
+    int handle;            // of the directory; -1: not open
+    uint64_t stored_bytes; // of all clusters' backups: no pruning frees more
     char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
 };
 
-/* Opens the directory, and deletes the staging files that killed runs have left in it. */
+/*
+ * Opens the directory, and locks it against other runs until series_close(). Deletes the staging
+ * files that killed runs have left in it.
+ */
 bool series_open(struct series *series, struct error *out_error);
 
 /*
- * Frees space for the new backup, which may still fail. Deletes this cluster's backups that no rule
- * keeps. Until `bytes` are freed, it then deletes the oldest ones, except the daily ones and the
- * newest, and leaves at least keep_count. An ID of zero means the cluster of the newest backup.
+ * Frees space for the new backup, whose header gives `cluster_id`, and which may still fail.
+ * Deletes that cluster's backups that no rule keeps. It deletes more only if that frees `bytes` in
+ * all: first those that are not daily ones, then daily ones, each oldest first. At least keep_count
+ * stay. So does the newest intact one, which together with the newest daily ones makes keep_days.
+ * True if it has deleted enough; the file system may take a moment to show the space.
  */
-void series_prune(const struct series *series,
+bool series_prune(const struct series *series,
                   struct paxos_id cluster_id,
                   uint64_t bytes);
 
@@ -56,16 +62,22 @@ void series_close(struct series *series);
 struct series_backup {
     char path[OUTPUT_PATH_BYTES];
     uint64_t time_s; // the Unix second in which it was saved
-    uint64_t revision;
+    struct snapshot_head head;
 };
 
 /*
+ * Warns on stderr of each two neighbors whose dates contradict their revisions. Which date is wrong
+ * is unknown, so no choice depends on it.
+ */
+void series_check_dates(const char *directory, struct paxos_id cluster_id);
+
+/*
  * Finds the newest intact backup of a cluster that was saved before the Unix second `time_s` began.
- * `cluster_id` is the status's text, or its start. Only names tell the time, as a copy changes the
+ * `cluster` is the high half of its ID. Only names tell the time, as a copy changes the
  * mtime. Reads the whole file, and names on stderr each newer one that it cannot use.
  */
 bool series_find(const char *directory,
-                 const char *cluster_id,
+                 uint64_t cluster,
                  uint64_t time_s,
                  struct series_backup *out_backup,
                  struct error *out_error);

@@ -23,11 +23,11 @@ static int find(const struct remote *remote,
                     remote->command);
         return CLI_NOT_APPLIED;
     }
-    char id[24];
     struct error error = {0};
-    (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
-    for (; series_find(remote->backup, id, time_s, out, &error); time_s = out->time_s) {
-        if (out->revision <= revision) {
+    for (; series_find(remote->backup, cluster, time_s, out, &error);
+         time_s = out->time_s) {
+        if (out->head.revision <= revision) {
+            series_check_dates(remote->backup, out->head.cluster_id);
             return CLI_OK;
         }
     }
@@ -66,7 +66,7 @@ int from_apply(struct remote *remote)
                     ". It goes %" PRIu64 "m%02" PRIu64
                     "s further back than %s, and lacks the writes in between",
                     remote->command, backup.path, local_time_format(backup.time_s).text,
-                    backup.revision, gap_s / 60, gap_s % 60,
+                    backup.head.revision, gap_s / 60, gap_s % 60,
                     local_time_format(time_s).text);
         remote->backup = backup.path;
         remote->values[OPTION_AT] = remote->values[OPTION_REVISION] = NULL;

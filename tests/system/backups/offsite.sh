@@ -76,9 +76,9 @@ outcome() { echo "$1 $(grep -c 'early, because space is short' out) $(ls "$daily
 fill && leave_room_for 8
 run_unit
 is 'an hourly backup makes room' "0 1 $daily" "$(outcome $?)"
-fill && leave_room_for 5
+fill && leave_room_for 4
 run_unit
-like 'also if the disk is too full to begin' "^74 [1-3] $daily" "$(outcome $?)"
+is 'but none goes if that makes no room' "74 0 $daily" "$(outcome $?)"
 fill && mount -o "remount,size=$((13 * $(stat -c %s large) / 2))" backups
 "$consens" snapshot save backups --keep-days 7 --keep-hours 24 --endpoints "$(url 0)" >out
 is 'and without --leave-space, as in the chart' "0 1 $daily" "$(outcome $?)"
