@@ -176,6 +176,24 @@ static void a_full_leader_hands_over_without_a_refusal(void **state)
     assert_int_equal(replica_view(replica_at(rig.leader))->role, PAXOS_FOLLOWER);
 }
 
+static void a_full_follower_wins_no_election(void **state)
+{
+    enum { ELECTIONS = 20 };
+    for (uint32_t i = 0; i < ELECTIONS; i++) {
+        uint32_t full = i % 2 == 0 ? rig.follower : rig.other;
+        fill_disk(full);
+        nodes_run(rig.nodes, 200 + 7 * i);
+        nodes_kill(rig.nodes, rig.leader);
+        for (int ms = 0; ms < 2000; ms++) {
+            nodes_run(rig.nodes, 1);
+            assert_int_equal(replica_view(replica_at(full))->role, PAXOS_FOLLOWER);
+        }
+        assert_int_not_equal(nodes_run_until_led(rig.nodes), full);
+        (void)tear_down(state);
+        (void)set_up(state);
+    }
+}
+
 static void a_full_leader_refuses_values_after_a_failed_handover(void **state)
 {
     (void)state;
@@ -236,6 +254,7 @@ int main(void)
         TEST(a_full_replica_lets_go_of_clients_that_wait_for_its_start),
         TEST(a_full_node_that_cannot_catch_up_after_its_start_has_a_status),
         TEST(a_full_leader_hands_over_without_a_refusal),
+        TEST(a_full_follower_wins_no_election),
         TEST(a_full_leader_refuses_values_after_a_failed_handover),
         TEST(a_full_majority_keeps_its_last_space_for_deletes),
         TEST(a_full_follower_refuses_values_while_the_quorum_needs_it),
