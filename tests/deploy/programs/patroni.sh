@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # patroni.sh PACKAGE: a primary and a standby under the Patroni of that unpacked package. SIGUSR1 crashes the primary.
+patroni_options='{"username": "'$CONSENS_USER'", "password": "'$CONSENS_PASSWORD'"}' # lib.sh unsets these
 . tests/system/lib.sh
 cp -r "$1/usr" "$work" # where the user postgres can read it
 export PATH=$work/usr/bin:$PATH PYTHONPATH=$work/usr/lib/python3/dist-packages
 echo 'import random; random.shuffle = list.sort' >"$PYTHONPATH/sitecustomize.py" # Patroni draws the first node
 etcd_urls=$ENDPOINTS patience_s=240
-patroni_options='{"username": "'$CONSENS_USER'", "password": "'$CONSENS_PASSWORD'"}'
 patroni_settings='{"scope": "'$ROW'", "bootstrap": {"dcs": {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}}}' # the defaults
 . "$here/etcd/lib_patroni.sh"
 
