@@ -79,7 +79,8 @@ static int ask(struct remote *remote,
     bool may_differ = answer.code == CONSENS_CHANGES_LOST ||
                       answer.code == CONSENS_FUTURE_REVISION ||
                       answer.code == CONSENS_OLD_RELEASE;
-    if (may_differ &&
+    // The command's own client may reach another node first, so a success must name one too.
+    if ((may_differ || canvass_is_readable(&answer)) &&
         canvass_ask(canvass, request, canvass_is_readable, &future, &remote->preferred)) {
         answer = *consens_future_get(future);
     }
