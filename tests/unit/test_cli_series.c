@@ -271,40 +271,44 @@ static uint64_t space_of(uint64_t count)
     return count * (uint64_t)status.st_blocks * 512;
 }
 
-static void short_of_space_hourly_backups_go_before_the_oldest_days(void **state)
+static void short_of_space_only_hourly_backups_go_oldest_first(void **state)
 {
     (void)state;
     const struct series series = series_at(NOON + 1);
     run_until_noon();
     series_prune(&series, OURS, 1);
     assert_true(!exists(NOON - DAY) && exists(NOON - DAY + HOUR));
-    series_prune(&series, OURS, space_of(22));
+    assert_true(series_prune(&series, OURS, space_of(22)));
+    assert_false(series_prune(&series, OURS, 1));
     assert_days_from(2);
-    assert_int_equal(count_files(), 9);
-    series_prune(&series, OURS, 1);
-    assert_days_from(3);
-    series_prune(&series, OURS, 1);
-    series_prune(&series, OURS, 1);
-    assert_days_from(4);
     assert_true(exists(NOON));
-    assert_int_equal(count_files(), 7);
+    assert_int_equal(count_files(), 9);
+}
+
+static void the_day_that_ages_out_makes_room_once(void **state)
+{
+    (void)state;
+    const struct series tomorrow = series_at(10 * DAY);
+    const struct series later = series_at(30 * DAY);
+    run_until_noon();
+    assert_true(series_prune(&tomorrow, OURS, space_of(24)));
+    assert_false(series_prune(&later, OURS, 1));
+    assert_days_from(3);
+    assert_int_equal(count_files(), 8);
 }
 
 static void only_the_retention_deletes_if_no_deletion_makes_room(void **state)
 {
     (void)state;
-    struct series series = series_at(NOON + 1);
+    const struct series series = series_at(NOON + 1);
     run_until_noon();
     add_empty(0, OURS);
-    series_prune(&series, OURS, space_of(26) + 1);
+    assert_false(series_prune(&series, OURS, space_of(24) + 1));
     assert_false(exists(0));
     assert_int_equal(count_files(), 32);
-    series.keep_count = 0; // the days alone also keep seven
-    series_prune(&series, OURS, space_of(25) + 1);
-    assert_int_equal(count_files(), 32);
     add_empty(0, OURS);
-    series_prune(&series, OURS, space_of(26));
-    assert_int_equal(count_files(), 7);
+    assert_true(series_prune(&series, OURS, space_of(24)));
+    assert_int_equal(count_files(), 9);
 }
 
 static void only_the_new_backups_cluster_makes_room(void **state)
@@ -326,7 +330,7 @@ static void a_backup_with_a_second_link_makes_no_room(void **state)
     const struct series series = series_at(NOON + 1);
     run_until_noon();
     assert_int_equal(link(path_at(NOON - DAY), "link"), 0);
-    series_prune(&series, OURS, space_of(25));
+    series_prune(&series, OURS, space_of(23));
     assert_int_equal(count_files(), 32 + 1);
     series_prune(&series, OURS, 1);
     assert_true(exists(NOON - DAY) && !exists(NOON - DAY + HOUR));
@@ -347,21 +351,43 @@ static void damaged_newest_backups_displace_no_intact_one(void **state)
     assert_true(!exists(0) && exists(1) && exists(2) && exists(3));
 }
 
-static void room_for_eight_backups_is_enough_for_every_run(void **state)
+/* Runs four times a day for twelve days, with room for so many. Returns the runs that failed. */
+static int count_failures(size_t room, uint64_t keep)
+{
+    int failures = 0;
+    for (int at = 0; at < 12 * DAY; at += 6 * HOUR) {
+        struct series series = series_at(at);
+        series.keep_count = series.keep_days = keep;
+        if (count_files() == room && !series_prune(&series, OURS, space_of(1))) {
+            failures++;
+            continue;
+        }
+        add_empty(at, OURS);
+        assert_true(series_rotate(&series, OURS, &(struct error){0}));
+    }
+    for (int day = 0; day < 12; day++) {
+        assert_int_equal(exists(day * DAY), day >= 11 - (int)keep);
+    }
+    return failures;
+}
+
+static void room_for_ten_backups_is_enough_for_every_run(void **state)
 {
     (void)state;
-    const int end = 12 * DAY;
-    for (int at = 0; at <= end; at += 4 * HOUR) {
-        const struct series series = series_at(at);
-        if (count_files() == 8) {
-            series_prune(&series, OURS, space_of(1));
-            assert_int_equal(count_files(), 7);
-        }
-        run_at(at);
-    }
-    for (int day = 0; day < 7; day++) {
-        assert_true(exists(end - day * DAY));
-    }
+    assert_int_equal(count_failures(10, 7), 0);
+}
+
+static void with_room_for_nine_runs_fail_but_every_day_stays(void **state)
+{
+    (void)state;
+    // From the eighth day on, only the first two runs of a day succeed.
+    assert_int_equal(count_failures(9, 7), 5 * 2);
+}
+
+static void a_lower_count_needs_room_for_three_more(void **state)
+{
+    (void)state;
+    assert_int_equal(count_failures(5, 2), 0);
 }
 
 static void short_of_space_the_count_and_the_last_keys_stay(void **state)
@@ -393,12 +419,15 @@ int main(void)
         IN_DIRECTORY(extra_and_failed_runs_displace_no_day_and_no_hour),
         IN_DIRECTORY(an_uneven_schedule_gets_no_gap_above_an_hour),
         IN_DIRECTORY(a_pause_or_a_wrong_clock_costs_at_most_a_day),
-        IN_DIRECTORY(short_of_space_hourly_backups_go_before_the_oldest_days),
+        IN_DIRECTORY(short_of_space_only_hourly_backups_go_oldest_first),
         IN_DIRECTORY(only_the_retention_deletes_if_no_deletion_makes_room),
         IN_DIRECTORY(only_the_new_backups_cluster_makes_room),
         IN_DIRECTORY(a_backup_with_a_second_link_makes_no_room),
         IN_DIRECTORY(damaged_newest_backups_displace_no_intact_one),
-        IN_DIRECTORY(room_for_eight_backups_is_enough_for_every_run),
+        IN_DIRECTORY(the_day_that_ages_out_makes_room_once),
+        IN_DIRECTORY(room_for_ten_backups_is_enough_for_every_run),
+        IN_DIRECTORY(with_room_for_nine_runs_fail_but_every_day_stays),
+        IN_DIRECTORY(a_lower_count_needs_room_for_three_more),
         IN_DIRECTORY(short_of_space_the_count_and_the_last_keys_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

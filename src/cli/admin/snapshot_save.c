@@ -28,7 +28,11 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#define SPACE_ADVICE "Enlarge the disk, or move the backups to another one"
+#define SPACE_ADVICE ". Enlarge the disk, or move the backups to another one"
+// A plain --keep deletes nothing before it has saved, so a lower count would make no room.
+#define PRUNE_ADVICE                                                                     \
+    SPACE_ADVICE ". With --keep-days, you can also keep fewer of this cluster's: lower " \
+                 "it and --keep (BACKUP_KEEP in /etc/consens/backup.env)"
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
@@ -253,7 +257,7 @@ static int write_part(struct save *save, struct cs_view part)
 {
     struct error error;
     if (!output_write(&save->output, part.data, part.bytes, &error)) {
-        error_add(&error, "%s", find_free_bytes(save) < MIB ? ". " SPACE_ADVICE : "");
+        error_add(&error, "%s", find_free_bytes(save) < MIB ? PRUNE_ADVICE : "");
         return fail_output(&error);
     }
     if (save->has_progress) {
@@ -293,8 +297,9 @@ static bool make_space(const struct save *save, struct error *out_error)
            error_set(
                out_error,
                "nothing was saved: the disk has %llu MiB free, but --leave-space needs "
-               "at least %llu MiB for the backup and a node. " SPACE_ADVICE,
-               free_bytes / MIB, (needed_bytes + MIB - 1) / MIB);
+               "at least %llu MiB for the backup and a node%s",
+               free_bytes / MIB, (needed_bytes + MIB - 1) / MIB,
+               bytes > 0 ? PRUNE_ADVICE : SPACE_ADVICE);
 }
 
 /* The first part begins with the header, which has the file size. */

@@ -168,8 +168,8 @@ static enum contents find_contents(struct snapshot_reader *reader)
     return series_count_keys(reader) > 0 ? EXPIRING_KEYS : NO_KEYS;
 }
 
-// SPARE and then OLDEST_DAY backups become EARLY if space is short, and otherwise stay.
-enum need { SURPLUS, EARLY, SPARE, OLDEST_DAY, NEEDED };
+// A SPARE backup becomes EARLY if that makes room for the new one, and otherwise stays.
+enum need { SURPLUS, EARLY, SPARE, NEEDED };
 
 struct old_backup {
     char name[NAME_BYTES];
@@ -301,7 +301,6 @@ static uint64_t choose_needs(struct rotation *rotation)
     uint64_t kept_count = rotation->new_count;
     uint64_t newer_s = rotation->now_s; // of the last backup that stays
     uint64_t days = 0;
-    uint64_t rank = 0; // among the newest backup and the daily ones
     for (size_t i = 0; i < rotation->count; i++) {
         struct old_backup *backup = &rotation->backups[i];
         uint64_t older_s = i + 1 < rotation->count ? backup[1].time_s : 0;
@@ -312,7 +311,7 @@ static uint64_t choose_needs(struct rotation *rotation)
         bool is_recent = series->keep_hours > 0 && rotation->now_s - backup->time_s <
                                                        (series->keep_hours + 1) * HOUR_S;
         if (kept_count == 0 || (begins_day && days <= series->keep_days)) {
-            backup->need = ++rank > larger(series->keep_days, 1) ? OLDEST_DAY : NEEDED;
+            backup->need = NEEDED;
         } else if (kept_count < series->keep_count ||
                    (is_recent && newer_s - older_s > HOUR_S)) {
             backup->need = SPARE;
@@ -348,16 +347,13 @@ static bool delete_backup(struct rotation *rotation,
 /* Chooses the backups that make room, oldest first. False: all of them together do not suffice. */
 static bool choose_early(struct rotation *rotation, uint64_t kept_count)
 {
-    for (enum need need = SPARE; need < NEEDED; need++) {
-        for (size_t i = rotation->count; i-- > 0 && rotation->missing_bytes > 0;) {
-            struct old_backup *backup = &rotation->backups[i];
-            if (backup->need == need && backup->bytes > 0 && !backup->is_last_with_keys &&
-                kept_count > rotation->series->keep_count) {
-                backup->need = EARLY;
-                rotation->missing_bytes -=
-                    smaller(rotation->missing_bytes, backup->bytes);
-                kept_count--;
-            }
+    for (size_t i = rotation->count; i-- > 0 && rotation->missing_bytes > 0;) {
+        struct old_backup *backup = &rotation->backups[i];
+        if (backup->need == SPARE && backup->bytes > 0 && !backup->is_last_with_keys &&
+            kept_count > rotation->series->keep_count) {
+            backup->need = EARLY;
+            rotation->missing_bytes -= smaller(rotation->missing_bytes, backup->bytes);
+            kept_count--;
         }
     }
     return rotation->missing_bytes == 0;

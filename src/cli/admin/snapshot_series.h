@@ -40,9 +40,9 @@ bool series_open(struct series *series, struct error *out_error);
 
 /*
  * Frees space for the new backup, whose header gives `cluster_id`, and which may still fail.
- * Deletes that cluster's backups that no rule keeps. It deletes more only if that frees `bytes` in
- * all: first those that are not daily ones, then daily ones, each oldest first. At least keep_count
- * stay. So does the newest intact one, which together with the newest daily ones makes keep_days.
+ * Deletes that cluster's backups that no rule keeps; the new backup's day counts as today. It
+ * deletes more, oldest first, only if that frees `bytes` in all. The daily ones and the newest
+ * intact one stay, and at least keep_count.
  * True if it has deleted enough; the file system may take a moment to show the space.
  */
 bool series_prune(const struct series *series,

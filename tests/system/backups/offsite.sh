@@ -83,6 +83,14 @@ fill && mount -o "remount,size=$((13 * $(stat -c %s large) / 2))" backups
 "$consens" snapshot save backups --keep-days 7 --keep-hours 24 --endpoints "$(url 0)" >out
 is 'and without --leave-space, as in the chart' "0 1 $daily" "$(outcome $?)"
 
+rm backups/* && leave_room_for 4
+for year in 2001 2002; do cp large "backups/consens-${year}0101T000000Z.snapshot"; done
+run_unit
+like 'daily backups stay, and the message names the setting' '^74 2 .*BACKUP_KEEP' "$? $(count backups) $(<out)"
+echo BACKUP_KEEP=1 >>etc/backup.env
+run_unit
+is 'with a lower one, the run succeeds' '0 2' "$? $(count backups)"
+
 kill_nine 0
 rm -r consens-data* backups/* etc
 PATH=${consens%/*}:$PATH follow 'age -d'

@@ -15,7 +15,7 @@ else
 fi || exit 1
 trap 'umount -l "$work/b"; finish; exit $?' EXIT
 
-save() { "$consens" snapshot save b --keep 7 --keep-days 7 --keep-hours 24 --keep-nonempty --endpoints "$@"; }
+save() { "$consens" snapshot save b --keep "${keep:-7}" --keep-days "${keep:-7}" --keep-hours 24 --keep-nonempty --endpoints "$@"; }
 count() { find b -name 'consens-*' | wc -l; }
 # run ENDPOINT OPTION...: prints the exit code, the number of backups, and the messages.
 run() {
@@ -35,6 +35,8 @@ lack() {
     fallocate -l $((free - 350 * 1024 * 1024 - 3 * bytes + $1 * bytes - bytes / 2)) b/other && sync -f b
 }
 
+is_far_from_midnight() { ((($(date +%s) + 60) % 86400 > 60)); } # when a daily backup ages out
+until_true 70 is_far_from_midnight
 etcd_cluster 1
 head -c 1000000 /dev/urandom >value
 insist "$(url 0)/key" -XPUT --data-binary @value >out
@@ -65,17 +67,32 @@ for file in b/consens-*; do ln "$file" "b/link-${file#b/}"; done
 lack 1
 like 'backups with a second link make no room' '^74 30 ' "$(run "$(url 0)" --leave-space)"
 
-fill new
+fill_days() { # eight daily backups, and the newest
+    local day
+    rm -f b/consens-* b/link* b/other
+    for day in {0..7}; do cp new "$(date -ud "$day days ago" +b/consens-%Y%m%dT000000Z.snapshot)"; done
+    save "$(url 0)" >out
+}
+advice='Enlarge the disk.* --keep-days.* lower it and --keep .BACKUP_KEEP'
+fill_days && lack 1
+like 'with room for nine, a run deletes no daily backup' "^74 9 .*$advice" "$(run "$(url 0)" --leave-space)"
+like 'and succeeds with a lower count' '^0 9 ' "$(keep=6 run "$(url 0)" --leave-space)"
+fill_days
+cat /dev/zero >b/other 2>out
+like 'likewise without --leave-space' "^74 9 .*$advice" "$(run "$(url 0)")"
+like 'where a lower count helps too' '^0 [89] ' "$(keep=5 run "$(url 0)")"
+
+fill_days && save "$(url 0)" >out
 echo text >"$(name_of 500)"
 head -c 100000 new >"$(name_of 600)"
-lack 23
-like 'with room for eight, a run succeeds, and spares unknown files' '^0 10 ' "$(run "$(url 0)" --leave-space)"
+lack 1
+like 'with room for ten, a run succeeds, and spares unknown files' '^0 12 ' "$(run "$(url 0)" --leave-space)"
 lack 1
 save "$(url 0)" --leave-space &>first &
 save "${endpoints[1]}" --leave-space &>second
 code=$?
 wait $!
-like 'and so do two more at once' '^0 0 1[01]$' "$? $code $(count)" # btrfs only estimates its free space
+like 'and so do two more at once' '^0 0 1[23]$' "$? $code $(count)" # btrfs only estimates its free space
 
 mkfifo gate
 save "$(url 0)" --leave-space --then 'touch began; cat gate' &>first &
