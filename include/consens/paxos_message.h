@@ -315,6 +315,8 @@ struct paxos_fetch {
 // A heartbeat with this bit is a marker (A11): it starts no round, and the other bits are its send
 // time. All releases echo the number in their reply.
 #define PAXOS_ROUND_MARKER ((uint64_t)1 << 62)
+// A marker on the connection of the heartbeats, which announces a large message (E9).
+#define PAXOS_ROUND_NOTICE ((uint64_t)7 << 60)
 
 struct paxos_offer {
     cs_slot slot; // the sender's log begins after this decided slot; it has a snapshot of

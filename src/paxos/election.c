@@ -401,7 +401,7 @@ static uint64_t find_patience_ms(const struct paxos_core *core)
         replied |= (uint32_t)core->peers[seat].has_replied << seat;
     }
     uint32_t missing = election_heard(core) & ~replied;
-    uint32_t wait_ms = round_trips_patience_ms(round_trips_longest_ms(core, missing));
+    uint32_t wait_ms = round_trips_wait_ms(core, missing);
     bool is_connected = (missing & known_members_answering(core)) != 0;
     if (is_connected && wait_ms < find_least_wait_ms(core, replied)) {
         wait_ms = find_least_wait_ms(core, replied);
@@ -442,6 +442,7 @@ void election_receive_heartbeat(struct paxos_core *core,
     if ((message->heartbeat.round & PAXOS_ROUND_MARKER) == 0) {
         core->peers[message->from].asked_round = message->heartbeat.round;
     }
+    round_trips_note_marker(core, message->from, message->heartbeat.round);
     struct paxos_message *out = core_send_now(core, PAXOS_HEARTBEAT_REPLY, message->from);
     struct paxos_heartbeat_reply *reply = &out->heartbeat_reply;
     // Only durable values (I10): peers record them and compare them later (G3).

@@ -1,4 +1,5 @@
 #include "paxos/core.h"
+#include "paxos/timers.h"
 
 /* When a leader resigns (E6), and how it hands over to its successor (E8). */
 
@@ -89,6 +90,16 @@ static void note_given_up(struct paxos_core *core)
     election->stall_doublings = doublings + (doublings < STALL_DOUBLINGS_MAX);
 }
 
+/* The time that slow links may need for the first undecided slot, if they are what it waits for. */
+static uint64_t find_transfer_ms(const struct paxos_core *core)
+{
+    const struct slot_log *log = &core->log;
+    return log->durable > log->decided
+               ? log_record(log, log->decided + 1)->entry.payload_bytes /
+                     TIMERS_SLOW_BYTES_PER_MS
+               : 0;
+}
+
 /*
  * True if nothing was decided for so long that the leader should resign. Each new ballot makes a
  * voter begin its adoption of the log again (A2), so with a slow link two leaders could hand over
@@ -104,7 +115,7 @@ static bool should_give_up(const struct paxos_core *core)
     }
     bool is_patient = (adopting & known_members_voters(core) & election_heard(core)) != 0;
     uint32_t doublings = is_patient ? count_stall_doublings(core) : 0;
-    return has_waited(core, paxos_stall_ms(core) << doublings);
+    return has_waited(core, (paxos_stall_ms(core) << doublings) + find_transfer_ms(core));
 }
 
 static void maybe_resign(struct paxos_core *core)
@@ -121,7 +132,8 @@ static void maybe_resign(struct paxos_core *core)
     // A leader with a full disk refuses writes for which the others have free space.
     bool is_burdened =
         (core->disk.is_full || sync_times_is_outrun(core, heir)) && !is_pausing;
-    bool gives_up = should_give_up(core);
+    // A successor that lacks the stalled slot could take over only once the stall has ended.
+    bool gives_up = core->peers[heir].acked > core->log.decided && should_give_up(core);
     if (gives_up) {
         note_given_up(core);
     }

@@ -154,6 +154,7 @@ static void send_sync(struct paxos_core *core, uint32_t seat)
     uint32_t count = peer->must_fetch ? 0 : count_fitting(core, peer->sent);
     cs_slot end = peer->sent + count;
     cs_slot sync = proposer->sync_length;
+    round_trips_announce(core, seat, peer->sent, end);
     struct paxos_message *message = core_send_now(core, PAXOS_ACCEPT_SYNC, seat);
     message->ballot = proposer->ballot;
     message->entry_count = count;
@@ -194,6 +195,7 @@ static void send_accept(struct paxos_core *core, uint32_t seat, uint32_t count)
 {
     struct peer *peer = &core->peers[seat];
     peer->sequence++;
+    round_trips_announce(core, seat, peer->sent, peer->sent + count);
     pack_accept(core, seat, count);
     if (peer->has_acked && peer->acked >= peer->sent) {
         peer->progress_ms = core->now_ms; // start the timer for its ack

@@ -1,9 +1,17 @@
+#include "base/extremes.h"
 #include "paxos/core.h"
+#include "paxos/timers.h"
 
 /*
  * The links to the peers: how long a reply takes (E9), and whether a missing reply may still be in
  * flight (A11). Safety depends on neither.
  */
+
+// A marker with this bit, and its reply, do not queue behind entries. Releases 0.8.0 and 0.9.0 send
+// such markers to test a link's MTU, and take a late or lost reply for a wrong one.
+#define ROUND_URGENT (PAXOS_ROUND_MARKER >> 1)
+// Those releases read the lowest two bits, so the slot in a notice is above them.
+enum { NOTICE_SHIFT = 2 };
 
 /* ---- round trips (E9) ---- */
 
@@ -21,6 +29,8 @@ void round_trips_end_round(struct paxos_core *core)
         if (!peer->has_replied) {
             uint32_t waited_ms = round_trips_patience_ms(peer->link.round_trip_ms);
             peer->link.round_trip_ms = waited_ms / PATIENCE_TRIPS / MISSED_DIVISOR;
+            peer->link.queue_ms /= MISSED_DIVISOR;
+            peer->link.large_slot = 0;
         }
     }
 }
@@ -34,12 +44,24 @@ void round_trips_begin_round(struct paxos_core *core, uint32_t seat)
     }
 }
 
+/* A queue delays each reply; a lost packet or a pause delays only one. So it takes two in a row. */
+static void measure_queue(struct peer_link *link, uint32_t sample_ms)
+{
+    if (link->sample_count++ == 0 || sample_ms < link->shortest_ms) {
+        link->shortest_ms = sample_ms;
+    }
+    uint64_t queued_ms = minus(smaller(sample_ms, link->sample_ms), link->shortest_ms);
+    link->queue_ms = (uint32_t)larger(queued_ms, (3 * link->queue_ms + queued_ms) / 4);
+    link->sample_ms = sample_ms;
+}
+
 /* The estimate rises immediately and decays by halves: too short a round loses the leader. */
 static void take_sample(struct peer_link *link, uint64_t sample_ms)
 {
     if (sample_ms <= PATIENCE_MAX_MS) { // otherwise one of the processes was paused
         uint64_t mean_ms = (link->round_trip_ms + sample_ms) / 2;
         link->round_trip_ms = (uint32_t)(sample_ms > mean_ms ? sample_ms : mean_ms);
+        measure_queue(link, (uint32_t)sample_ms);
     }
 }
 
@@ -47,6 +69,7 @@ void round_trips_note_reply(struct paxos_core *core, uint32_t seat, uint64_t rou
 {
     struct peer_link *link = &core->peers[seat].link;
     if ((round & PAXOS_ROUND_MARKER) != 0) {
+        round_trips_note_marker(core, seat, round);
         uint64_t sent_ms = round & ~PAXOS_ROUND_MARKER;
         if (sent_ms > link->drained_ms && sent_ms <= core->now_ms) {
             link->drained_ms = sent_ms;
@@ -80,11 +103,52 @@ uint32_t round_trips_longest_ms(const struct paxos_core *core, uint32_t seats)
     return longest_ms;
 }
 
-/* ---- markers (A11) ---- */
+static bool carries_large(const struct paxos_core *core, const struct peer *peer)
+{
+    return peer->link.large_slot >
+           (core->role == PAXOS_LEADER ? peer->acked : core->log.length);
+}
 
-// Releases 0.8.0 and 0.9.0 test a link's MTU with markers that have this bit. They take a reply
-// that is late or lost for a sign of a wrong MTU, so it must not queue behind entries.
-#define ROUND_OF_MTU_TEST (PAXOS_ROUND_MARKER >> 1)
+void round_trips_announce(struct paxos_core *core,
+                          uint32_t seat,
+                          cs_slot from,
+                          cs_slot to)
+{
+    struct peer *peer = &core->peers[seat];
+    if (!carries_large(core, peer) &&
+        log_bytes_between(&core->log, from, to) >= TIMERS_LARGE_BYTES) {
+        peer->link.large_slot = to;
+        core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round =
+            PAXOS_ROUND_NOTICE | to << NOTICE_SHIFT;
+    }
+}
+
+/* A forwarded write has no slot yet. Both ends expect a queue, until round trips show none. */
+void round_trips_note_marker(struct paxos_core *core, uint32_t seat, uint64_t round)
+{
+    struct peer_link *link = &core->peers[seat].link;
+    if (round == PAXOS_ROUND_NOTICE) {
+        link->queue_ms =
+            (uint32_t)larger(link->queue_ms, LARGE_MESSAGE_TRIP_MS / QUEUE_WEIGHT);
+    } else if ((round & PAXOS_ROUND_NOTICE) == PAXOS_ROUND_NOTICE) {
+        link->large_slot = (round & ~PAXOS_ROUND_NOTICE) >> NOTICE_SHIFT;
+    }
+}
+
+/* A value that fills a link makes its round trip jump, to a multiple of the time in its queue. */
+uint32_t round_trips_wait_ms(const struct paxos_core *core, uint32_t seats)
+{
+    uint64_t longest_ms = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        const struct peer *peer = &core->peers[seat];
+        uint64_t trip_ms = peer->link.round_trip_ms + QUEUE_WEIGHT * peer->link.queue_ms +
+                           (carries_large(core, peer) ? LARGE_MESSAGE_TRIP_MS : 0);
+        longest_ms = larger(longest_ms, mask_has(seats, seat) ? trip_ms : 0);
+    }
+    return round_trips_patience_ms((uint32_t)longest_ms);
+}
+
+/* ---- markers (A11) ---- */
 
 bool paxos_is_urgent(const struct paxos_message *message)
 {
@@ -92,7 +156,7 @@ bool paxos_is_urgent(const struct paxos_message *message)
                      : message->type == PAXOS_HEARTBEAT_REPLY
                          ? message->heartbeat_reply.round
                          : PAXOS_ROUND_MARKER;
-    return (round & PAXOS_ROUND_MARKER) == 0 || (round & ROUND_OF_MTU_TEST) != 0;
+    return (round & PAXOS_ROUND_MARKER) == 0 || (round & ROUND_URGENT) != 0;
 }
 
 bool paxos_is_drained(const struct paxos_core *core, uint32_t seat, uint64_t since_ms)

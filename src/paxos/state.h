@@ -33,13 +33,16 @@ enum {
     HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
     PATIENCE_TRIPS = 4,           // E9: round trips that a round waits for a reply
     PATIENCE_MAX_MS = 2000,       // E9: ... at most
-    MISSED_DIVISOR = 3,           // E9: shrinks that wait after each timeout
-    FAR_MS = 20,                  // A8: from this round trip on, fetches are pipelined
-    FETCH_PIECES = 8,             // A8: ... up to this many messages
-    HEARD_VOTERS = 8,             // heard_now has a second mask from this bit on
-    ASK_AGAIN_MS = 50,            // minimum interval between requests for Prepare
-    ANSWER_FRESH_MS = 1000,       // a node that replied within this time is reachable
-    MEMBER_SILENT_MS = 3000,      // a member silent for this long may be replaced
+    QUEUE_WEIGHT = 4, // E9: how often the time in a queue is added to a round trip
+    LARGE_MESSAGE_TRIP_MS =
+        250,            // E9: added to a round trip while a large message is in flight
+    MISSED_DIVISOR = 3, // E9: shrinks that wait after each timeout
+    FAR_MS = 20,        // A8: from this round trip on, fetches are pipelined
+    FETCH_PIECES = 8,   // A8: ... up to this many messages
+    HEARD_VOTERS = 8,   // heard_now has a second mask from this bit on
+    ASK_AGAIN_MS = 50,  // minimum interval between requests for Prepare
+    ANSWER_FRESH_MS = 1000,  // a node that replied within this time is reachable
+    MEMBER_SILENT_MS = 3000, // a member silent for this long may be replaced
 };
 
 #define SLOT_MAX (UINT64_MAX / 4) // larger slots are refused, so that sums cannot wrap
@@ -98,8 +101,13 @@ struct unsynced { // a record that is not durable yet, and the node's state afte
     struct paxos_ballot accepted;
 };
 
-struct peer_link {             // round_trips.c
-    uint32_t round_trip_ms;    // of heartbeats; 0: short or unknown
+struct peer_link {          // round_trips.c
+    uint32_t round_trip_ms; // of heartbeats; 0: short or unknown
+    uint64_t sample_count;
+    uint32_t sample_ms;        // the latest round trip
+    uint32_t shortest_ms;      // on this connection
+    uint32_t queue_ms;         // by which the latest round trips exceed the shortest
+    cs_slot large_slot;        // the last one of a large message to or from the peer
     uint64_t timed_round;      // its reply gives the next sample; 0: none
     uint64_t timed_ms;         // when that round began
     uint64_t answers_until_ms; // the peer counts as responsive until then

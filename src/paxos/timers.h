@@ -14,6 +14,9 @@ enum {
     TIMERS_ROUND_MAX_MS = 200,
     TIMERS_PATIENCE_BEATS = 3,
     TIMERS_STALL_BEATS = 20,
+    // Waits for a large message allow for a link of this rate, 0.4 Mbit/s (E6, A11).
+    TIMERS_SLOW_BYTES_PER_MS = 50,
+    TIMERS_LARGE_BYTES = 64 * 1024, // such a message can fill the queue of that link (E9)
 };
 
 /* Sets the lengths of rounds, the intervals of repetitions, the patience and the stall time. */

@@ -17,7 +17,7 @@
 #include <zmq.h>
 
 enum {
-    RETRY_MS = 2000, // between lookups, and between calls of zmq_connect()
+    RETRY_MS = 2000, // between lookups
     FITS_MS = 2000,  // a node that misses this one replies several times a second
     NAME_BYTES = PEERS_NAME_BYTES,
     RESPONSE_BYTES = NAME_BYTES + sizeof PEER_SECURE_SUFFIX,
@@ -55,11 +55,13 @@ struct peer {
     struct cs_buffer reply; // not taken yet
     struct dialing dialing;
     uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
-    uint64_t dialled_ms; // the time of the last zmq_connect()
-    struct attempt {     // the dealer's current TCP connection
+    uint64_t
+        tried_ms; // of the last zmq_connect(), event of the monitor, or check for a redial
+    struct attempt { // the dealer's current TCP connection
         uint64_t connected_ms;
         uint64_t established_ms;
         bool is_established; // its handshake has succeeded
+        bool is_open;        // ... and it has not closed since
         enum dialing_failure failure;
     } attempt;
 };
@@ -101,7 +103,7 @@ static void hang_up(struct peer *peer)
         (void)zmq_disconnect(peer->urgent, peer->dialled);
     }
     peer->dialled[0] = '\0';
-    peer->reads_attachments = false;
+    peer->reads_attachments = peer->attempt.is_open = false;
 }
 
 /* Connects to the address, replacing any earlier one. */
@@ -110,7 +112,7 @@ static void dial(struct peer *peer)
     const struct address *address = &peer->address;
     hang_up(peer);
     peer->dial_at_ms = 0;
-    peer->dialled_ms = peer->now_ms;
+    peer->tried_ms = peer->now_ms;
     dialing_prepare(&peer->dialing, peer->dealer);
     dialing_prepare(&peer->dialing, peer->urgent);
     address_format("", address, peer->text, sizeof peer->text);
@@ -406,6 +408,8 @@ static void mark_lost(struct peer *peer)
 static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
 {
     struct attempt *attempt = &peer->attempt;
+    peer->tried_ms = peer->now_ms;
+    attempt->is_open = event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
     if (event == ZMQ_EVENT_CONNECTED) {
         *attempt = (struct attempt){.connected_ms = peer->now_ms};
         peer->has_connected = true;
@@ -421,12 +425,26 @@ static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
     return event == ZMQ_EVENT_DISCONNECTED;
 }
 
-/* A peer that hangs lets the handshake time out, which says nothing about its keys. */
+/* False without a connection, and while its queue is full. */
+static bool is_writable(void *dealer)
+{
+    int events = 0;
+    size_t bytes = sizeof events;
+    return zmq_getsockopt(dealer, ZMQ_EVENTS, &events, &bytes) == 0 &&
+           (events & ZMQ_POLLOUT) != 0;
+}
+
+/*
+ * A peer that hangs lets the handshake time out, which says nothing about its keys. Nor does a
+ * handshake that just breaks off, while the second connection works with the same keys.
+ */
 static bool was_refused(const struct peer *peer)
 {
+    const struct attempt *attempt = &peer->attempt;
     uint64_t timeout_ms = (uint64_t)dealer_handshake_ms(has_keys(peer));
-    return !peer->attempt.is_established &&
-           peer->now_ms - peer->attempt.connected_ms < timeout_ms - timeout_ms / 4;
+    return !attempt->is_established &&
+           peer->now_ms - attempt->connected_ms < timeout_ms - timeout_ms / 4 &&
+           (attempt->failure != DIALING_CLOSED || !is_writable(peer->urgent));
 }
 
 static void take_refusal(struct peer *peer, enum dialing_failure failure)
@@ -523,29 +541,28 @@ static bool follow_choice(struct peer *peer)
     return sign == ADDRESS_CHOICE_HEARD;
 }
 
-/* True if the handshake that followed the last zmq_connect() has had its time. */
-static bool may_dial_again(const struct peer *peer)
+static void redial(struct peer *peer, void *dealer)
 {
-    return !has_keys(peer) ||
-           peer->now_ms >= peer->dialled_ms + (uint64_t)dealer_handshake_ms(true);
+    (void)zmq_disconnect(dealer, peer->dialled);
+    CHECK(zmq_connect(dealer, peer->dialled) == 0);
 }
 
 /*
- * The second dealer has no monitor. If it met the peer's port just before that changed its
- * mechanism, libzmq has given up on it.
+ * libzmq reconnects by itself, but gives up after a protocol error. So a dealer that stays without
+ * a connection for the time of a handshake dials again. The other dealer keeps its connection.
  */
-static void maybe_redial_urgent(struct peer *peer)
+static void maybe_redial(struct peer *peer)
 {
-    int events = 0;
-    size_t bytes = sizeof events;
-    if (!has_keys(peer) || !may_dial_again(peer)) {
+    if (peer->dialled[0] == '\0' ||
+        peer->now_ms < peer->tried_ms + (uint64_t)dealer_handshake_ms(has_keys(peer))) {
         return;
     }
-    peer->dialled_ms = peer->now_ms;
-    if (zmq_getsockopt(peer->urgent, ZMQ_EVENTS, &events, &bytes) == 0 &&
-        (events & ZMQ_POLLOUT) == 0) {
-        (void)zmq_disconnect(peer->urgent, peer->dialled);
-        CHECK(zmq_connect(peer->urgent, peer->dialled) == 0);
+    peer->tried_ms = peer->now_ms;
+    if (!peer->attempt.is_open && !is_writable(peer->dealer)) {
+        redial(peer, peer->dealer);
+    }
+    if (!is_writable(peer->urgent)) {
+        redial(peer, peer->urgent);
     }
 }
 
@@ -562,7 +579,7 @@ static void maybe_end_tentative(struct peer *peer)
 void peer_reconnect(struct peer *peer, uint64_t now_ms)
 {
     if (peer->now_ms == 0) { // peer_open() has no clock
-        peer->dialled_ms = now_ms;
+        peer->tried_ms = now_ms;
         peer->attempt.connected_ms = now_ms;
     }
     peer->now_ms = now_ms;
@@ -572,9 +589,7 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
         dial(peer);
     }
     bool is_heard = follow_choice(peer);
-    if (peer->is_up && !peer->is_looped) {
-        maybe_redial_urgent(peer);
-    }
+    maybe_redial(peer);
     if (is_heard && !peer->is_looped) {
         return;
     }
@@ -593,8 +608,7 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     if (peer->lookup != NULL) {
         lookup_start(peer->lookup);
     }
-    bool is_stuck = !is_connected && may_dial_again(peer);
-    if ((is_stuck || peer->is_looped) && peer->address.port != 0) {
+    if (peer->is_looped) {
         dial(peer);
     }
 }

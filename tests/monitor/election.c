@@ -43,7 +43,8 @@ static uint64_t round_begun(const struct monitor *monitor)
     const struct paxos_effects *effects = monitor->step->effects;
     for (uint32_t i = 0; i < effects->now_count; i++) {
         const struct paxos_message *message = &effects->messages_now[i];
-        if (message->type == PAXOS_HEARTBEAT && paxos_is_urgent(message) &&
+        if (message->type == PAXOS_HEARTBEAT &&
+            (message->heartbeat.round & PAXOS_ROUND_MARKER) == 0 &&
             message->heartbeat.round != monitor->election.round) {
             return message->heartbeat.round;
         }

@@ -11,6 +11,7 @@
 #include "sim/restores.h"
 #include "sim/shrink.h"
 #include "sim/slow_disks.h"
+#include "sim/slow_links.h"
 #include "sim/starts.h"
 #include "sim/tally.h"
 #include "sim/world.h"
@@ -38,6 +39,7 @@ enum {
     MEMBERS_EVERY = 7,   // seeds: they run the world of changing members after their own
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
     SLOW_EVERY = 11,     // seeds: they run the world of slow disks after their own
+    LINKS_EVERY = 9,     // seeds: they run the world of slow links after their own
     OUTAGES_EVERY = 4,   // seeds: they run the world of outages after their own
     TOLERANCE_EVERY = 3, // seeds: they test the claims of the status after their own
     HEARTBEATS_EVERY = 10, // seeds: they run one more world, with another heartbeat
@@ -51,6 +53,7 @@ static const struct later_world {
     {"--members", MEMBERS_EVERY, members_run},
     {"--slow-disks", SLOW_EVERY, slow_disks_run},
     {"--restores", RESTORES_EVERY, restores_run},
+    {"--slow-links", LINKS_EVERY, slow_links_run},
     {"--outages", OUTAGES_EVERY, outages_run},
     {"--tolerance", TOLERANCE_EVERY, tolerance_run},
     {"--heartbeats", HEARTBEATS_EVERY, heartbeats_run},
@@ -109,6 +112,7 @@ static const char usage[] =
     "  --restores       only the world of restores, in every seed\n"
     "  --members        only the world of changing members, in every seed\n"
     "  --slow-disks     only the world of slow disks, in every seed\n"
+    "  --slow-links     only the world of slow links, in every seed\n"
     "  --outages        only the world of outages, in every seed\n"
     "  --tolerance      only the world that tests the status, in every seed\n"
     "  --starts         only the world of starts, which runs only with this flag\n"

@@ -466,6 +466,21 @@ static bool hands_over(struct paxos_rig *rig, const struct answer *answers, int 
     return false;
 }
 
+static void stalled_leader_stays_while_no_successor_has_the_slot(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make_leader(&rig);
+    struct paxos_message message = paxos_rig_accepted_from(&rig, 1, 0);
+    paxos_rig_receive(&rig, &message);
+    (void)paxos_rig_propose(&rig);
+    paxos_rig_persisted(&rig);
+    struct answer answers[] = {{0}, unhappy(1), unhappy(2)};
+    assert_false(hands_over(&rig, answers, 5000));
+    assert_true(rig.view.can_propose);
+    paxos_rig_fini(&rig);
+}
+
 static void handover_that_nobody_takes_ends_by_itself(void **state)
 {
     (void)state;
@@ -613,6 +628,7 @@ int main(void)
         cmocka_unit_test(two_decided_prefixes_that_differ_halt),
         cmocka_unit_test(handover_is_taken_only_from_the_promised_leader),
         cmocka_unit_test(resigning_leader_waits_until_the_heir_holds_everything),
+        cmocka_unit_test(stalled_leader_stays_while_no_successor_has_the_slot),
         cmocka_unit_test(handover_that_nobody_takes_ends_by_itself),
         cmocka_unit_test(leader_whose_disk_is_full_hands_over_to_one_with_room),
         cmocka_unit_test(full_node_stands_only_after_those_with_room_have_failed),

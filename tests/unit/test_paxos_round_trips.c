@@ -178,6 +178,32 @@ static void a_near_leader_may_pause_for_three_heartbeats(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+static void a_link_with_a_queue_may_delay_a_reply_much_longer(void **state)
+{
+    (void)state;
+    struct world world;
+    begin_patient(&world);
+    world.trip_ms = 30;
+    run(&world, 500);
+    world.trip_ms = 500;
+    assert_int_equal(run_until_leaderless(&world), 10000);
+    paxos_rig_fini(&world.rig);
+}
+
+static void failover_is_quick_again_once_the_queue_is_empty(void **state)
+{
+    (void)state;
+    struct world world;
+    begin_patient(&world);
+    world.trip_ms = 100;
+    run(&world, 500);
+    world.trip_ms = 1;
+    run(&world, 3000);
+    world.is_silent = true;
+    assert_in_range(run_until_leaderless(&world), 150, 150 + 55);
+    paxos_rig_fini(&world.rig);
+}
+
 static void a_near_leader_whose_connection_closed_is_not_waited_for(void **state)
 {
     (void)state;
@@ -390,6 +416,8 @@ static void the_reply_to_an_earlier_releases_mtu_test_bypasses_the_entries(void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_link_with_a_queue_may_delay_a_reply_much_longer),
+        cmocka_unit_test(failover_is_quick_again_once_the_queue_is_empty),
         cmocka_unit_test(the_reply_to_an_earlier_releases_mtu_test_bypasses_the_entries),
         cmocka_unit_test(a_far_leader_is_kept_and_its_round_trip_is_known),
         cmocka_unit_test(a_silent_leader_is_missed_after_four_round_trips_or_one_round),

@@ -155,7 +155,65 @@ static void a_peer_is_found_after_a_foreign_socket_had_its_port(void **state)
     leave(&world->listener);
     listen_as(world, ZMQ_ROUTER, "127.0.0.1");
     run_until(world, "n1", "event=peer_connected peer=n1", 1);
-    assert_int_equal(count_lines(world, "event="), 1);
+    assert_int_equal(count_lines(world, "event="),
+                     1 + count_lines(world, "event=peer_absent"));
+}
+
+struct routing_id {
+    char data[64];
+    int bytes;
+};
+
+/* Returns the listener's name for the connection on which the empty frame arrives. */
+static struct routing_id receive_id(struct world *world)
+{
+    struct routing_id id = {0};
+    zmq_pollitem_t item = {.socket = world->listener, .events = ZMQ_POLLIN};
+    assert_int_equal(zmq_poll(&item, 1, PATIENCE_MS), 1);
+    id.bytes = zmq_recv(world->listener, id.data, sizeof id.data, 0);
+    assert_int_equal(zmq_recv(world->listener, NULL, 0, 0), 0);
+    return id;
+}
+
+/* Until its own connection is ready, an urgent frame takes the first one. */
+static struct routing_id find_second_id(struct world *world,
+                                        const struct routing_id *first)
+{
+    uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    struct routing_id id = *first;
+    while (memcmp(&id, first, sizeof id) == 0) {
+        assert_true(clock_now_ms() < deadline_ms);
+        assert_true(peer_send_urgent(world->peer, view_of_text("")));
+        id = receive_id(world);
+    }
+    return id;
+}
+
+static struct routing_id find_first_id(struct world *world)
+{
+    struct cs_buffer empty = {0};
+    assert_true(peer_send_buffer(world->peer, &empty));
+    return receive_id(world);
+}
+
+static void a_redial_leaves_the_connection_of_the_heartbeats_open(void **state)
+{
+    static const char TOO_LARGE[5000]; // a protocol error, after which libzmq gives up
+    struct world *world = *state;
+    listen_as(world, ZMQ_ROUTER, "127.0.0.1");
+    open_peer(world, "127.0.0.1");
+    run_until(world, "n1", "event=peer_connected", 1);
+    const struct routing_id first = find_first_id(world);
+    const struct routing_id second = find_second_id(world, &first);
+    assert_true(zmq_send(world->listener, first.data, (size_t)first.bytes, ZMQ_SNDMORE) >
+                0);
+    assert_true(zmq_send(world->listener, TOO_LARGE, sizeof TOO_LARGE, 0) > 0);
+    run_until(world, "n1", "event=peer_connected", 2);
+
+    const struct routing_id new_first = find_first_id(world);
+    assert_memory_not_equal(&new_first, &first, sizeof first);
+    const struct routing_id new_second = find_second_id(world, &new_first);
+    assert_memory_equal(&new_second, &second, sizeof second);
 }
 
 static void loss_and_return_are_said_once(void **state)
@@ -262,6 +320,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_peer_is_found_after_a_foreign_socket_had_its_port, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_redial_leaves_the_connection_of_the_heartbeats_open, set_up, tear_down),
         cmocka_unit_test_setup_teardown(loss_and_return_are_said_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(whoever_else_answers_is_named_once, set_up,
                                         tear_down),
