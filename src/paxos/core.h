@@ -284,12 +284,12 @@ void round_trips_note_closed(struct paxos_core *core, uint32_t seat);
 void round_trips_end_round(struct paxos_core *core);
 /* How long a round waits for a reply over a link with this round trip (E9). */
 uint32_t round_trips_patience_ms(uint32_t round_trip_ms);
-/* Call it before sending the slots after `from` up to `to`. Warns the peer if they are large (E9). */
+/* Call it before sending the slots after `from` up to `to`. Announces them if large (E9). */
 void round_trips_announce(struct paxos_core *core,
                           uint32_t seat,
                           cs_slot from,
                           cs_slot to);
-/* Takes such a warning from the round of a heartbeat. */
+/* Takes such a notice from the round of a heartbeat. */
 void round_trips_note_marker(struct paxos_core *core, uint32_t seat, uint64_t round);
 /* A round's wait for the members in this mask, which grows while their links are loaded (E9). */
 uint32_t round_trips_wait_ms(const struct paxos_core *core, uint32_t seats);

@@ -55,9 +55,8 @@ struct peer {
     struct cs_buffer reply; // not taken yet
     struct dialing dialing;
     uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
-    uint64_t
-        tried_ms; // of the last zmq_connect(), event of the monitor, or check for a redial
-    struct attempt { // the dealer's current TCP connection
+    uint64_t tried_ms;   // of the last dial, monitor event or maybe_redial()
+    struct attempt {     // the dealer's current TCP connection
         uint64_t connected_ms;
         uint64_t established_ms;
         bool is_established; // its handshake has succeeded

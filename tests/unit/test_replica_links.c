@@ -373,6 +373,54 @@ static void a_txn_that_is_cancelled_before_it_is_lost_stays_lost(void **state)
     buffer_fini(&packed);
 }
 
+/* ---- a link whose queue fills ---- */
+
+static uint32_t
+    jammed; // mask of the nodes that get nothing, since a large frame went to them
+
+static bool passes_until_jammed(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    jammed |= (uint32_t)(frame->bytes.bytes >= HUGE_BYTES) << frame->to;
+    return !mask_has(jammed, frame->to);
+}
+
+static void assert_leader_outlasts_jam(uint32_t sender)
+{
+    const struct paxos_view *view = replica_view(rig.nodes->node[rig.other].replica);
+    const struct paxos_ballot before = view->promised;
+    jammed = 0;
+    rig.nodes->filter = passes_until_jammed;
+    (void)send_to(sender, put_of(HUGE_BYTES));
+    nodes_run(rig.nodes, 800);
+    assert_int_not_equal(jammed, 0);
+    rig.nodes->filter = passes;
+    nodes_run(rig.nodes, 2000);
+    assert_true(ballot_is(view->promised, before));
+}
+
+static void a_leader_stays_while_its_large_entry_holds_up_the_heartbeats(void **state)
+{
+    (void)state;
+    assert_leader_outlasts_jam(rig.leader);
+}
+
+static void a_leader_stays_while_a_forwarded_write_holds_up_the_heartbeats(void **state)
+{
+    (void)state;
+    assert_leader_outlasts_jam(rig.follower);
+}
+
+static void failover_is_quick_once_a_large_entry_has_arrived(void **state)
+{
+    (void)state;
+    assert_int_equal(await(send_to(rig.leader, put_of(HUGE_BYTES)), 100), CS_CREATED);
+    jammed = 1u << rig.leader;
+    rig.nodes->filter = passes_until_jammed;
+    nodes_run(rig.nodes, 600);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_UPDATED);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -395,6 +443,9 @@ int main(void)
         TEST(a_slow_write_is_repeated_but_applied_once),
         TEST(a_slow_write_of_200_kb_is_sent_only_once),
         TEST(a_large_write_is_repeated_soon_after_each_closed_connection),
+        TEST(a_leader_stays_while_its_large_entry_holds_up_the_heartbeats),
+        TEST(a_leader_stays_while_a_forwarded_write_holds_up_the_heartbeats),
+        TEST(failover_is_quick_once_a_large_entry_has_arrived),
         TEST(a_cancelled_write_that_was_lost_stays_lost),
         TEST(a_txn_that_is_cancelled_before_it_is_lost_stays_lost),
     };

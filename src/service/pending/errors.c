@@ -367,9 +367,8 @@ static void add_no_leader(const struct replica *replica, struct error *out)
                   "another node, and check that link. "
                   "Local reads (consistency=local) still work",
                   own, replica_name(replica, leader),
-                  mask_has(view->heard_mask, leader)
-                      ? "is too slow, or loses large packets"
-                      : "is down");
+                  mask_has(view->heard_mask, leader) ? "is too slow, or loses packets"
+                                                     : "is down");
     } else {
         error_add(out,
                   "%s has no leader: an election is in progress. Nothing was applied; "

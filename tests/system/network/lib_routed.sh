@@ -46,14 +46,19 @@ drop() {
 }
 dropped_count() { nft list chain inet links peers | awk '/counter/ { sum += $(NF - 3) } END { print sum + 0 }'; }
 
-# delay_links ROUND_TRIP_MS: once in a script.
+# delay_links ROUND_TRIP_MS: replaces an earlier delay. It applies to IPv4.
 delay_links() {
     local i
+    if [ -n "${delayer:-}" ]; then
+        kill "$delayer" && wait "$delayer"
+    else
+        for i in 0 1 2; do ip rule add iif "v$i" table 100; done
+    fi
     "$here/network/packet_delay.py" slow $(($1 / 2)) &
+    delayer=$!
     helpers+=($!)
     until_true 10 eval 'ip link set slow up txqueuelen 10000 2>/dev/null'
     ip route add 10.9.0.0/16 dev slow table 100
-    for i in 0 1 2; do ip rule add iif "v$i" table 100; done
 }
 
 # use_secret: for the clusters that form from now on.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# needs: more time; quicker: the scenarios of E6, and `sim --slow-links`
-# A value needs 2 s to cross a link. That causes no election, wherever the link is and the value enters (E6).
+# needs: more time; quicker: test_replica_links, and `sim --slow-links`
+# A value needs 2 s to cross a link. That causes no election, wherever the link is and the value enters (E6, E9).
 # shellcheck source=tests/system/network/lib_routed.sh
 . "$(dirname "$0")/lib_routed.sh"
 
@@ -31,15 +31,17 @@ try() { # WHAT NODE COUNT [CURL OPTION...]
     until_true 30 all_ready && lead 0
 }
 
-form_cluster
+form_cluster "$consens"
 is "the cluster forms" 0 $?
-for queue in ${QUEUES:-30ms 500ms}; do
+for queue in 30ms 400ms; do
     slow_to 1 && slow_to 2
     try "the links to both followers" 0 3
     slow_to 1 && slow_to 2
     try "the same, with all values at once" 0 3 --parallel --parallel-immediate
     slow_from 0 8mbit
     try "the leader's own link" 0 3
+    slow_to 0
+    try "through a follower, into a slow link of the leader" 1 3
     slow_to 1
     try "the link to one follower" 0 3
     slow_from 1
