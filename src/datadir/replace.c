@@ -6,6 +6,7 @@
 
 #include "datadir/notes.h"
 #include "paxos/member.h"
+#include "wal/spares.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -149,6 +150,7 @@ keep_place(struct work *work, const char *place, enum datadir_kept kind)
 int datadir_stage(const struct files *files, struct files *out_stage)
 {
     struct work work = {.files = files};
+    spares_remove(files); // the stage may need their space
     make_place(&work, NAME(STAGE));
     (void)enter(&work, NAME(STAGE), out_stage);
     return work.error;

@@ -11,6 +11,7 @@
 #include "fs/owner.h"
 #include "fs/real_disk.h"
 #include "fs/syncs.h"
+#include "fs/volume.h"
 
 #include "base/tsan.h"
 
@@ -22,7 +23,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -217,6 +217,8 @@ static int identify(void *context, int handle, struct files_identity *out_identi
     out_identity->lacks_space =
         handle != FILES_DIRECTORY &&
         lacks_space(&disk_of(context)->file_system, handle, &status);
+    out_identity->used_bytes = handle == FILES_DIRECTORY ? volume_used_bytes(descriptor)
+                                                         : status.stx_blocks * S_BLKSIZE;
     return 0;
 }
 
@@ -227,6 +229,9 @@ static int rename_file(void *context, const char *from, const char *to)
     int directory = disk_of(context)->directory;
     if (disk_of(context)->is_read_only) {
         return -EROFS;
+    }
+    if (disk_of(context)->has_ballast) {
+        return volume_rename_with_ballast(directory, from, to);
     }
     return renameat(directory, from, directory, to) == 0 ? 0 : -errno;
 }
@@ -280,15 +285,9 @@ static int list(void *context, const struct files_listing *listing)
     return result;
 }
 
-/* Ignores quotas. Blocks reserved for the superuser count only for root. */
 static uint64_t free_bytes(void *context)
 {
-    struct statvfs status;
-    if (fstatvfs(disk_of(context)->directory, &status) != 0 || status.f_blocks == 0) {
-        return UINT64_MAX; // ramfs has no sizes
-    }
-    return (uint64_t)(geteuid() == 0 ? status.f_bfree : status.f_bavail) *
-           status.f_frsize;
+    return volume_free_bytes(disk_of(context)->directory);
 }
 
 static bool is_direct(void *context)
@@ -344,6 +343,7 @@ static int open_inside(void *context, const char *name, struct files *out_files)
     struct real_disk *inside = alloc_bytes(sizeof *inside);
     *inside = *disk_of(context);
     inside->directory = handle;
+    inside->has_ballast = false;
     *out_files = real_disk_files(inside);
     return 0;
 }
@@ -365,6 +365,8 @@ struct files real_disk_files(struct real_disk *disk)
         .write_through = write_through,
         .allocate = allocate,
         .shrink = shrink,
+        .reserve = volume_reserve,
+        .trim = volume_trim,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,

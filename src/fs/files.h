@@ -38,6 +38,8 @@ struct files_identity { // of a file or the directory
     uint32_t link_count; // number of hard links, in this directory and elsewhere
     // The file has no reserved space, but a new file would: it is sparse, or btrfs copies it.
     bool lacks_space;
+    // A file's space, including any after its end. For the directory: the volume's used space.
+    uint64_t used_bytes;
 };
 
 /*
@@ -85,6 +87,16 @@ struct files {
      * cannot be ruled out; nothing has changed.
      */
     int (*shrink)(void *context, int handle, uint64_t bytes);
+    /*
+     * Reserves space for the first `bytes` of a file, without changing its size or content.
+     * NULL: this directory keeps no space for snapshots (W9).
+     */
+    int (*reserve)(void *context, int handle, uint64_t bytes);
+    /*
+     * Truncates a file to `bytes`, but keeps its space. -ENOSPC: other programs would take that
+     * space; the file may then have more zeros at its end. Set if `reserve` is.
+     */
+    int (*trim)(void *context, int handle, uint64_t bytes);
     int (*sync_file)(void *context, int handle); // data and size
     int64_t (*size_of)(void *context, int handle);
     int (*identify)(void *context, int handle, struct files_identity *out_identity);
@@ -132,6 +144,8 @@ int files_sync_parent(const char *path);
  * until the directory is closed.
  */
 const char *files_warning(const struct files *files);
+/* For a running node: keeps renames working on a full volume (volume.h). */
+void files_add_ballast(struct files *files);
 /* Delays later syncs as `faults` specifies. It must outlive `files`. */
 void files_inject_faults(struct files *files, const struct fault_switch *faults);
 void files_close_directory(struct files *files);

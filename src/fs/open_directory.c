@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "fs/owner.h"
 #include "fs/real_disk.h"
+#include "fs/volume.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -254,6 +255,12 @@ int files_inspect_directory(struct files *out_files,
 const char *files_warning(const struct files *files)
 {
     return ((struct real_disk *)files->context)->file_system.warning;
+}
+
+void files_add_ballast(struct files *files)
+{
+    struct real_disk *disk = files->context;
+    disk->has_ballast = volume_needs_ballast(disk->directory);
 }
 
 void files_inject_faults(struct files *files, const struct fault_switch *faults)

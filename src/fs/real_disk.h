@@ -15,6 +15,7 @@ struct real_disk {
     int directory; // holds the lock
     bool is_direct;
     bool is_read_only; // files_inspect_directory()
+    bool has_ballast;  // files_add_ballast()
     struct file_system file_system;
     const struct fault_switch *faults; // or NULL
 };

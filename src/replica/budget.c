@@ -19,6 +19,11 @@ enum {
     UNREFUSED_BYTES = LIMIT_SESSIONS * SESSION_BYTES + LIMIT_DELETIONS_BYTES +
                       2 * REPLICA_ANSWERS_BYTES,
     SMALL_STATE_BYTES = 4 * MEBIBYTE, // the limit if the volume is too small for that
+    GROWTH_PART = 4,                  // the reserve lets the state grow by this part ...
+    GROWTH_BYTES =
+        16 * MEBIBYTE, // ... and by this, because overwrites in flight count as growth
+    RESERVE_STEP_BYTES = 4 * MEBIBYTE,
+    OTHERS_PART = 10,      // of the capacity: less may be the file system's own data
     STEP_BYTES = MEBIBYTE, // the limit is rounded to this, to keep reports rare
 };
 
@@ -38,15 +43,39 @@ static uint64_t uncounted_bytes(const struct budget_facts *facts)
     return facts->session_count * SESSION_BYTES + facts->deletion_bytes;
 }
 
+static uint64_t find_base_bytes(const struct budget_facts *facts)
+{
+    return larger(facts->base_bytes, facts->base_file_bytes);
+}
+
+static bool is_confined(const struct budget_facts *facts)
+{
+    uint64_t owned = facts->log_bytes + facts->ready_bytes + facts->snapshot_file_bytes;
+    return facts->capacity_bytes < owned + facts->segment_bytes &&
+           facts->other_bytes > facts->capacity_bytes / OTHERS_PART;
+}
+
 /*
  * The largest snapshot that the volume allows. Beside two of them, the log gets half the state's
- * size more than it needs. Otherwise every segment would cost a full snapshot.
+ * size more than it needs. Otherwise every segment would cost a full snapshot. But space that
+ * the log or the snapshots already own stays theirs (W9).
  */
 static uint64_t find_snapshot_max(const struct budget_facts *facts)
 {
     uint64_t shared = minus(facts->capacity_bytes, LOG_SEGMENTS * facts->segment_bytes);
     uint64_t bytes = shared / 5 * 2 + file_bytes_of(UNREFUSED_BYTES) / 5;
-    return smaller(smaller(bytes, shared / 2), minus(shared, facts->base_bytes));
+    bytes = is_confined(facts) ? larger(bytes, facts->snapshot_file_bytes / 2) : bytes;
+    shared = smaller(shared,
+                     minus(facts->capacity_bytes, facts->log_bytes + facts->ready_bytes));
+    return smaller(smaller(bytes, shared / 2), minus(shared, find_base_bytes(facts)));
+}
+
+/* The snapshot's share of a volume that allows the state to grow by a quarter (W9). */
+static uint64_t find_reserve_bytes(const struct budget_facts *facts)
+{
+    uint64_t state = facts->state_bytes + facts->state_bytes / GROWTH_PART + GROWTH_BYTES;
+    return (file_bytes_of(state + UNREFUSED_BYTES) / RESERVE_STEP_BYTES + 1) *
+           RESERVE_STEP_BYTES;
 }
 
 static uint64_t find_state_max(const struct budget_facts *facts)
@@ -64,7 +93,7 @@ static uint64_t find_crowded_log_max(const struct budget_facts *facts,
                                      const struct replica_budget *budget)
 {
     uint64_t left =
-        minus(facts->capacity_bytes, facts->base_bytes + budget->snapshot_bytes);
+        minus(facts->capacity_bytes, find_base_bytes(facts) + budget->snapshot_bytes);
     bool has_shrunk = budget->snapshot_bytes < facts->base_bytes;
     if ((facts->is_starting || has_shrunk) && facts->log_bytes <= left) {
         return smaller(budget->log_bytes_max, left);
@@ -77,15 +106,29 @@ uint64_t budget_snapshot_bytes(const struct budget_facts *facts)
     return file_bytes_of(facts->state_bytes + uncounted_bytes(facts));
 }
 
+/* The log keeps ready what it grows by during two snapshots (S1). */
+static void plan_reserve(const struct budget_facts *facts, struct replica_budget *budget)
+{
+    uint64_t reserve = find_reserve_bytes(facts);
+    uint64_t room = find_snapshot_max(facts) / STEP_BYTES * STEP_BYTES;
+    budget->reserve_bytes = budget->is_short ? 0 : smaller(reserve, room);
+    budget->reserve_bytes_max = 2 * reserve;
+    budget->ready_count =
+        WORKING_SEGMENTS + facts->state_bytes / 3 * 2 / larger(facts->segment_bytes, 1);
+    budget->is_confined = is_confined(facts);
+}
+
 struct replica_budget budget_of(const struct budget_facts *facts)
 {
     uint64_t capacity = facts->capacity_bytes;
     uint64_t segment = facts->segment_bytes;
-    uint64_t base = facts->base_bytes;
+    uint64_t base = find_base_bytes(facts);
     uint64_t files = facts->log_bytes + facts->ready_bytes;
     uint64_t next = budget_snapshot_bytes(facts);
     uint64_t largest = larger(next, find_snapshot_max(facts));
-    uint64_t for_log = minus(capacity, largest + larger(base, largest));
+    uint64_t for_snapshots =
+        larger(largest + larger(base, largest), facts->snapshot_file_bytes);
+    uint64_t for_log = minus(capacity, for_snapshots);
     bool can_cycle = for_log >= WORKING_SEGMENTS * segment;
     struct replica_budget budget = {
         .log_bytes_max =
@@ -103,7 +146,10 @@ struct replica_budget budget_of(const struct budget_facts *facts)
     budget.state_bytes_max = budget.is_short ? UINT64_MAX : find_state_max(facts);
     bool is_log_long =
         facts->log_count > 1 && facts->log_bytes > budget.log_bytes_max / 2;
-    budget.wants_snapshot = is_log_long || base > largest || base / 2 > next;
+    budget.wants_snapshot =
+        is_log_long || facts->base_bytes > largest || facts->base_bytes / 2 > next;
+    plan_reserve(facts, &budget);
+    budget.owned_log_bytes = budget.is_short ? 0 : larger(for_log, files);
     return budget;
 }
 

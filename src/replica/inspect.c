@@ -137,7 +137,8 @@ struct replica_storage replica_storage_of(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
     uint64_t least_bytes = budget_capacity_min(replica->settings.segment_bytes);
-    uint64_t needed_bytes = replica->space.budget.needed_bytes;
+    const struct replica_budget *budget = &replica->space.budget;
+    uint64_t needed_bytes = budget->needed_bytes;
     return (struct replica_storage){
         .space_error = replica->has_space ? NULL : replica->space_error,
         .snapshot_error =
@@ -146,6 +147,8 @@ struct replica_storage replica_storage_of(const struct replica *replica)
         .vanished = replica->vanished[0] != '\0' ? replica->vanished : NULL,
         .capacity_bytes = replica->space.capacity_bytes,
         .needed_bytes = needed_bytes > least_bytes ? needed_bytes : least_bytes,
+        .confined_bytes =
+            budget->is_confined && !budget->is_short ? budget->state_bytes_max : 0,
         .log_first_slot = saving->compacted + 1,
         .log_bytes = saving->log_bytes,
         .snapshot_slot = saving->base.slot,

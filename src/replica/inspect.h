@@ -158,6 +158,7 @@ const struct wal_base *replica_received(const struct replica *replica);
 struct state_limit {
     uint64_t bytes_max; // of kv_bytes(); UINT64_MAX: none
     bool is_for_disk;   // the disk sets the limit, not the memory
+    bool is_confined;   // ... because other files have filled it (W9)
     uint32_t seat;
 };
 
@@ -203,6 +204,8 @@ struct replica_storage {
     const char *vanished;    // a log file that has vanished; NULL: none
     uint64_t capacity_bytes; // of the volume, for this node; 0: unknown
     uint64_t needed_bytes;   // the capacity for two snapshots and the log (S10)
+    // The state's limit on a volume that other files have filled (W9); 0 on any other.
+    uint64_t confined_bytes;
     cs_slot log_first_slot;
     uint64_t log_bytes;      // written since the last snapshot
     cs_slot snapshot_slot;   // of the last snapshot; 0: there is none

@@ -3,6 +3,7 @@
  * detect a wrong state (S8), and the size limit of the state (S9).
  */
 #include "kv/etcd_quota.h"
+#include "paxos/member_health.h"
 #include "replica/internal.h"
 
 enum {
@@ -41,6 +42,7 @@ void reports_set_disk(struct replica *replica, uint64_t bytes_max)
     struct state_limit *limit = &replica->reports.limits[replica->settings.core.seat];
     uint64_t memory_max = memory_limit(replica);
     limit->is_for_disk = bytes_max < memory_max;
+    limit->is_confined = limit->is_for_disk && replica->space.budget.is_confined;
     limit->bytes_max = limit->is_for_disk ? bytes_max : memory_max;
 }
 
@@ -79,8 +81,11 @@ void reports_note_slot(struct replica *replica)
 void reports_receive(struct replica *replica, const struct wire_report *report)
 {
     struct reports *reports = &replica->reports;
+    bool is_confined =
+        report->is_for_disk != 0 && report->bytes_max >= WIRE_LIMIT_CONFINED;
     reports->limits[report->from] = (struct state_limit){
-        .bytes_max = report->bytes_max,
+        .bytes_max = report->bytes_max - (is_confined ? WIRE_LIMIT_CONFINED : 0),
+        .is_confined = is_confined,
         .is_for_disk = report->is_for_disk != 0,
     };
     reports->checkpoints.voters = replica->view.voters;
@@ -104,6 +109,7 @@ static bool has_update(const struct replica *replica, cs_slot slot)
     const struct state_limit *limit = &reports->limits[replica->settings.core.seat];
     bool is_new = limit->bytes_max != reports->reported_limit.bytes_max ||
                   limit->is_for_disk != reports->reported_limit.is_for_disk ||
+                  limit->is_confined != reports->reported_limit.is_confined ||
                   (others_mask(replica) & ~reports->reported_mask) != 0;
     return slot != reports->reported_slot ||
            replica->now_ms >= reports->reported_ms + (is_new ? CHANGES_MS : REPEAT_MS);
@@ -142,7 +148,8 @@ void reports_flush(struct replica *replica)
     if (!is_member || !has_update(replica, report.slot)) {
         return;
     }
-    report.bytes_max = reports->limits[own].bytes_max;
+    report.bytes_max = reports->limits[own].bytes_max +
+                       (reports->limits[own].is_confined ? WIRE_LIMIT_CONFINED : 0);
     report.is_for_disk = reports->limits[own].is_for_disk;
     send_to_all(replica, &report);
     reports->reported_slot = report.slot;
@@ -162,23 +169,38 @@ uint32_t replica_differing(const struct replica *replica)
     return mask;
 }
 
+/* The voters whose limits count. Full volumes do not, while the others can do without them (S9). */
+static uint32_t find_limiting(const struct replica *replica)
+{
+    uint32_t voters = replica->view.voters;
+    uint32_t others = voters;
+    for (uint32_t seat = 0; voters >> seat != 0; seat++) {
+        others &= ~((uint32_t)replica->reports.limits[seat].is_confined << seat);
+    }
+    bool can_go_on =
+        others != voters && mask_count(others & paxos_fit_members(replica->core)) >=
+                                paxos_quorum_accept(mask_count(voters));
+    return can_go_on ? others : voters;
+}
+
 struct state_limit replica_state_limit(const struct replica *replica)
 {
     const struct state_limit *limits = replica->reports.limits;
     uint32_t own = replica->settings.core.seat;
     struct state_limit smallest = {.bytes_max = UINT64_MAX, .seat = own};
-    if (mask_has(replica->view.voters, own)) {
+    uint32_t voters = find_limiting(replica);
+    if (mask_has(voters, own)) {
         smallest = limits[own];
         smallest.seat = own;
     }
     // Every write asks, so the loop ends at the last voter.
-    for (uint32_t seat = 0; replica->view.voters >> seat != 0; seat++) {
+    for (uint32_t seat = 0; voters >> seat != 0; seat++) {
         bool is_heard = (replica->view.heard_mask >> seat & 1u) != 0;
         // Otherwise the state could outgrow a volume while its node restarts (S10).
         is_heard =
             is_heard || (limits[seat].is_for_disk &&
                          replica->now_ms < replica->reports.heard_ms[seat] + RESTART_MS);
-        if (is_heard && mask_has(replica->view.voters, seat) &&
+        if (is_heard && mask_has(voters, seat) &&
             limits[seat].bytes_max < smallest.bytes_max) {
             smallest = limits[seat];
             smallest.seat = seat;

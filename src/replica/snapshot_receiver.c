@@ -113,6 +113,15 @@ static void send_order(struct replica *replica, struct snapshot_order order)
     replica->callbacks.order_snapshot(replica->callbacks.context, &order);
 }
 
+/* An unused copy would keep the space of the next snapshot (W9). */
+static void discard(struct replica *replica)
+{
+    cs_slot slot = replica->receiver.slot;
+    if (slot != replica->saving.base.slot && slot != replica->saving.head.slot) {
+        send_order(replica, (struct snapshot_order){.kind = ORDER_DISCARD});
+    }
+}
+
 /* True if the part begins a new file or continues the current one. */
 static bool is_expected(const struct replica *replica,
                         const struct wire_snapshot_part *part)
@@ -175,12 +184,14 @@ static void finish(struct replica *replica, const struct snapshot_head *head)
                               ? replica->takeover.wanted
                               : paxos_config_of(replica->core)->cluster_id;
     bool is_ours = id_equal(head->cluster_id, own);
-    receiver->slot = 0;
     if (!is_ours || !would_help(replica, head->slot)) {
+        discard(replica);
+        receiver->slot = 0;
         receiver->least = head->slot + 1;
         ask_next(replica);
         return;
     }
+    receiver->slot = 0;
     receiver->stage = RECEIVE_DONE;
     receiver->done = snapshot_base_of(head);
     receiver->done.origin = replica->takeover.wanted;
@@ -216,6 +227,7 @@ static void cancel(struct replica *replica)
 {
     if (replica->receiver.slot > 0) {
         send_order(replica, (struct snapshot_order){.kind = ORDER_ABANDON});
+        discard(replica);
     }
     replica->receiver = (struct receiver){0};
 }

@@ -65,6 +65,7 @@ static void read_for(struct replica *replica, const struct wire_snapshot_ask *as
         .offset = ask->offset,
         .bytes = bytes > 0 ? bytes : WIRE_SNAPSHOT_BYTES_MAX,
         .cookie = ask->from,
+        .head.file_bytes = replica->saving.base_bytes,
     };
     replica->sender.reading_seats |= 1u << ask->from;
     saves_hold(replica);
@@ -138,11 +139,15 @@ void replica_read_snapshot(struct replica *replica,
                            uint64_t offset,
                            uint64_t request_id)
 {
+    const struct saving *saving = &replica->saving;
+    uint64_t file_bytes =
+        slot == saving->base.slot ? saving->base_bytes : saving->head.file_bytes;
     const struct snapshot_order order = {.kind = ORDER_READ,
                                          .slot = slot,
                                          .offset = offset,
                                          .bytes = SNAPSHOT_RANGE_BYTES,
                                          .cookie = BACKUP_COOKIE + request_id,
+                                         .head.file_bytes = file_bytes,
                                          .head.level = kv_backup_level(replica->kv),
                                          .edit = kv_backup_edit};
     replica->callbacks.order_snapshot(replica->callbacks.context, &order);

@@ -5,13 +5,13 @@
  * Measuring can block, so the snapshot worker does it. budget.c divides the volume. This file
  * passes the state's limit to the other nodes (S9), and the log's limit to the log.
  */
+#include "base/extremes.h"
 #include "replica/internal.h"
 
 enum {
     ASK_MS = 1000,
     ASK_TIGHT_MS = 100,
     TIGHT_SEGMENTS = 4, // the log is this close to its limit
-
 };
 
 /* True if no snapshot can begin before the log has taken more records. */
@@ -48,6 +48,8 @@ static void limit_log(struct replica *replica)
     const struct wal_limit limit = {
         .bytes = budget->log_bytes_max,
         .waiting_bytes = find_waiting_bytes(replica),
+        .owned_bytes = budget->owned_log_bytes,
+        .ready_count = budget->ready_count,
         .snapshot_bytes = budget->is_short ? budget->snapshot_bytes : 0,
     };
     if (memcmp(&limit, &space->log_limit, sizeof limit) != 0) {
@@ -63,7 +65,11 @@ uint64_t replica_reserve_bytes(const struct replica *replica)
         &(struct budget_facts){.state_bytes = kv_bytes(replica->kv),
                                .session_count = kv_session_count(replica->kv),
                                .deletion_bytes = kv_deletion_bytes(replica->kv)});
-    return is_full ? UINT64_MAX : snapshot_bytes + replica->settings.segment_bytes;
+    const struct snapshot_usage *usage = &replica->space.usage;
+    uint64_t owned_bytes = minus(usage->snapshot_bytes, usage->base_bytes);
+    return is_full ? UINT64_MAX
+                   : minus(snapshot_bytes, owned_bytes) +
+                         minus(replica->settings.segment_bytes, usage->ready_bytes);
 }
 
 void space_flush(struct replica *replica)
@@ -71,8 +77,13 @@ void space_flush(struct replica *replica)
     struct space *space = &replica->space;
     if (replica->callbacks.order_snapshot != NULL && !space->is_asking &&
         replica->now_ms >= space->ask_at_ms) {
-        const struct snapshot_order measure = {.kind = ORDER_MEASURE,
-                                               .bytes = replica_reserve_bytes(replica)};
+        const struct snapshot_order measure = {
+            .kind = ORDER_MEASURE,
+            .slot = replica->saving.base.slot,
+            .bytes = replica_reserve_bytes(replica),
+            .reserve_bytes = space->budget.reserve_bytes,
+            .reserve_bytes_max = space->budget.reserve_bytes_max,
+        };
         space->is_asking = true;
         space->ask_at_ms = replica->now_ms + ASK_MS;
         replica->callbacks.order_snapshot(replica->callbacks.context, &measure);
@@ -89,8 +100,7 @@ void space_flush(struct replica *replica)
 static void note_usage(struct space *space, const struct snapshot_notice *notice)
 {
     const struct snapshot_usage *usage = &notice->usage;
-    uint64_t bytes = notice->bytes + usage->log_bytes + usage->ready_bytes +
-                     usage->snapshot_bytes + usage->history_bytes;
+    uint64_t bytes = notice->bytes + snapshot_usage_sum(usage);
     space->capacity_bytes = bytes > space->measured_bytes ? bytes : space->measured_bytes;
     space->measured_bytes = bytes;
     space->usage = *usage;
@@ -121,13 +131,20 @@ void space_take_notice(struct replica *replica, const struct snapshot_notice *no
         .log_count = space->usage.log_count,
         .ready_bytes = space->usage.ready_bytes,
         .base_bytes = replica->saving.base_bytes,
+        .base_file_bytes = space->usage.base_bytes,
+        .snapshot_file_bytes = space->usage.snapshot_bytes,
+        .other_bytes = space->usage.other_bytes,
         .state_bytes = kv_bytes(replica->kv),
         .session_count = kv_session_count(replica->kv),
         .deletion_bytes = kv_deletion_bytes(replica->kv),
         .is_starting = !space->has_fitted,
     };
     bool was_crowded = space->budget.is_crowded;
+    uint64_t reserved_bytes = space->budget.reserve_bytes;
     space->budget = budget_of(&facts);
+    if (space->budget.reserve_bytes > reserved_bytes + reserved_bytes / 8) {
+        space->ask_at_ms = 0; // the next order reserves the space
+    }
     space->has_fitted = space->has_fitted || !space->budget.is_crowded;
     if (was_crowded && !space->budget.is_crowded) {
         replica->saving.retry_at_ms = 0; // an aborted snapshot fits now

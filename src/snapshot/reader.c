@@ -5,6 +5,7 @@
 #include "wal/snapshot_files.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/level.h"
 
 #include <errno.h>
@@ -44,6 +45,22 @@ read_at(struct snapshot_reader *reader, uint8_t *data, size_t bytes, uint64_t of
 
 /* ---- opening ----------------------------------------------------------------------- */
 
+/* The offset of the last page up to `offset` that is not all zeros, or 0. */
+static uint64_t skip_zeros(struct snapshot_reader *reader, uint8_t *page, uint64_t offset)
+{
+    while (offset > 0 && read_at(reader, page, FILES_ALIGN_BYTES, offset) == WAL_OK &&
+           page[0] == 0 && memcmp(page, page + 1, FILES_ALIGN_BYTES - 1) == 0) {
+        offset -= FILES_ALIGN_BYTES;
+    }
+    return offset;
+}
+
+/* A node's own file may have been a spare, whose remaining zeros follow the snapshot (W9). */
+static bool may_have_tail(const struct snapshot_reader *reader)
+{
+    return snapshot_parse_name(reader->name, &(enum snapshot_kind){0}, &(cs_slot){0});
+}
+
 /* Reads both copies of the header and keeps the first valid one. */
 static enum wal_status read_head(struct snapshot_reader *reader, uint64_t last_offset)
 {
@@ -51,6 +68,12 @@ static enum wal_status read_head(struct snapshot_reader *reader, uint64_t last_o
     uint8_t *page = segment_alloc(SNAPSHOT_HEAD_BYTES);
     for (int copy = 0; copy < 2 && reader->status == WAL_OK; copy++) {
         struct snapshot_head head;
+        if (copy == 1 && may_have_tail(reader)) {
+            uint64_t pages = reader->head.file_bytes / FILES_ALIGN_BYTES;
+            last_offset = found == WAL_OK
+                              ? smaller(last_offset, (pages - 1) * FILES_ALIGN_BYTES)
+                              : skip_zeros(reader, page, last_offset);
+        }
         memset(page, 0, SNAPSHOT_HEAD_BYTES);
         (void)read_at(reader, page, SNAPSHOT_HEAD_BYTES, copy == 0 ? 0 : last_offset);
         enum wal_status status = snapshot_unpack_head(page, &head);
@@ -91,7 +114,8 @@ check_head(struct snapshot_reader *reader, cs_slot slot, uint64_t file_bytes)
         return refuse(reader, WAL_DAMAGED, "is the snapshot of slot %" PRIu64,
                       head->slot);
     }
-    if (head->file_bytes != file_bytes) {
+    if (head->file_bytes > file_bytes ||
+        (head->file_bytes < file_bytes && !may_have_tail(reader))) {
         return refuse(reader, WAL_DAMAGED,
                       "has %" PRIu64 " bytes, but was written with %" PRIu64, file_bytes,
                       head->file_bytes);

@@ -1,11 +1,12 @@
 #include "snapshot/worker.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "fs/pages.h"
 #include "snapshot/overlay.h"
 #include "snapshot/writer.h"
 #include "wal/segment.h"
-#include "wal/snapshot_files.h"
+#include "wal/spares.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,7 +15,9 @@
 struct snapshot_worker {
     const struct files *files;
     uint32_t newest_type;
-    bool is_writing; // false: orders for an aborted file are skipped
+    uint64_t
+        reserve_bytes; // as last ordered; never 0, so that spares are used from the start
+    bool is_writing;   // false: orders for an aborted file are skipped
     struct snapshot_writer writer;
     struct snapshot_chunk chunk; // of this node's state
     uint64_t copied_bytes;       // of a peer's file
@@ -28,6 +31,7 @@ struct snapshot_worker *snapshot_worker_new(const struct files *files,
     struct snapshot_worker *worker = alloc_zeroed(1, sizeof *worker);
     worker->files = files;
     worker->newest_type = newest_type;
+    worker->reserve_bytes = FILES_ALIGN_BYTES;
     snapshot_chunk_init(&worker->chunk);
     worker->range = segment_alloc(SNAPSHOT_RANGE_BYTES);
     return worker;
@@ -87,6 +91,7 @@ static void begin(struct snapshot_worker *worker,
     worker->chunk.bytes = 0;
     worker->copied_bytes = 0;
     snapshot_writer_init(&worker->writer, worker->files);
+    worker->writer.reserve_bytes = worker->reserve_bytes;
     abort_on_error(worker,
                    snapshot_writer_begin(&worker->writer, order->slot, order->bytes),
                    notice);
@@ -155,7 +160,9 @@ static void remove_copy(const struct snapshot_worker *worker, cs_slot slot)
 {
     char name[FILES_NAME_BYTES];
     snapshot_name(name, SNAPSHOT_FINISHED, slot);
-    (void)worker->files->remove_file(worker->files->context, name);
+    if (!spares_keep(worker->files, name)) {
+        (void)worker->files->remove_file(worker->files->context, name);
+    }
 }
 
 static void check(struct snapshot_worker *worker,
@@ -186,6 +193,9 @@ static int64_t read_range(const struct snapshot_worker *worker,
 {
     const struct files *files = worker->files;
     int64_t size = files->size_of(files->context, handle);
+    if (order->head.file_bytes > 0 && size > (int64_t)order->head.file_bytes) {
+        size = (int64_t)order->head.file_bytes;
+    }
     if (size < 0 || order->offset >= (uint64_t)size ||
         order->offset % FILES_ALIGN_BYTES != 0) {
         return 0;
@@ -253,11 +263,18 @@ static void verify(const struct snapshot_worker *worker,
 struct survey {
     const struct files *files;
     struct snapshot_usage *usage;
+    cs_slot base_slot;
     cs_slot history_slot;
     bool has_failed;
 };
 
 /* 0 if the log has removed or renamed the file meanwhile. */
+static uint64_t take_size(struct survey *survey, int64_t bytes)
+{
+    survey->has_failed = survey->has_failed || (bytes < 0 && bytes != -ENOENT);
+    return bytes < 0 ? 0 : (uint64_t)bytes;
+}
+
 static uint64_t size_by_name(struct survey *survey, const char *name)
 {
     const struct files *files = survey->files;
@@ -266,8 +283,7 @@ static uint64_t size_by_name(struct survey *survey, const char *name)
     if (handle >= 0) {
         (void)files->close_file(files->context, handle);
     }
-    survey->has_failed = survey->has_failed || (bytes < 0 && bytes != -ENOENT);
-    return bytes < 0 ? 0 : (uint64_t)bytes;
+    return take_size(survey, bytes);
 }
 
 static void count_file(void *context, const char *name)
@@ -277,7 +293,9 @@ static void count_file(void *context, const char *name)
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;
     if (snapshot_parse_name(name, &snapshot, &number)) {
-        survey->usage->snapshot_bytes += size_by_name(survey, name);
+        uint64_t bytes = take_size(survey, spares_measure(survey->files, name));
+        survey->usage->snapshot_bytes += bytes;
+        survey->usage->base_bytes += number == survey->base_slot ? bytes : 0;
     } else if (snapshot_parse_history_name(name, &number)) {
         survey->usage->history_bytes += size_by_name(survey, name);
         survey->history_slot = number;
@@ -292,13 +310,19 @@ static void count_file(void *context, const char *name)
 }
 
 /* Reads the free space twice, so that a file that grows or is removed is not counted double. */
-static void measure(const struct snapshot_worker *worker,
+static void measure(struct snapshot_worker *worker,
                     const struct snapshot_order *order,
                     struct snapshot_notice *notice)
 {
     const struct files *files = worker->files;
-    struct survey survey = {.files = files, .usage = &notice->usage};
+    struct survey survey = {.files = files,
+                            .usage = &notice->usage,
+                            .base_slot = order->slot};
     const struct files_listing listing = {.on_name = count_file, .context = &survey};
+    struct snapshot_usage *usage = &notice->usage;
+    struct files_identity volume = {0};
+    worker->reserve_bytes = larger(order->reserve_bytes, FILES_ALIGN_BYTES);
+    spares_reserve(files, order->slot, order->reserve_bytes, order->reserve_bytes_max);
     uint64_t before = files->free_bytes(files->context);
     notice->kind = NOTICE_SPACE;
     notice->bytes = UINT64_MAX;
@@ -306,6 +330,8 @@ static void measure(const struct snapshot_worker *worker,
         !survey.has_failed) {
         uint64_t after = files->free_bytes(files->context);
         notice->bytes = after < before ? after : before;
+        (void)files->identify(files->context, FILES_DIRECTORY, &volume);
+        usage->other_bytes = minus(volume.used_bytes, snapshot_usage_sum(usage));
     }
     if (survey.history_slot != 0 &&
         (before < order->bytes || order->bytes == UINT64_MAX)) {
@@ -336,6 +362,7 @@ static void continue_file(struct snapshot_worker *worker,
         return;
     case ORDER_BEGIN:
     case ORDER_ABANDON:
+    case ORDER_DISCARD:
     case ORDER_READ:
     case ORDER_MEASURE:
     case ORDER_VERIFY:
@@ -356,6 +383,8 @@ bool snapshot_worker_do(struct snapshot_worker *worker,
         verify(worker, order, out_notice);
     } else if (order->kind == ORDER_ABANDON) {
         stop_writing(worker);
+    } else if (order->kind == ORDER_DISCARD) {
+        remove_copy(worker, order->slot);
     } else if (order->kind == ORDER_BEGIN ||
                (order->kind == ORDER_COPY && order->offset == 0)) {
         begin(worker, order, out_notice);

@@ -31,10 +31,12 @@ enum snapshot_order_kind {
                      // has `bytes`. Offset 0 begins it, and the others follow without gap
     ORDER_CHECK,     // the copy is complete: verify and rename it
     ORDER_ABANDON,   // remove the unfinished file, if any
+    ORDER_DISCARD,   // remove the finished copy of `slot`, which is not needed
     ORDER_READ,      // up to `bytes` of the snapshot of `slot`, from `offset` on
     ORDER_MEASURE,   // the free space, and the files of the data directory. A saved
-                     // history is removed if less than `bytes` are free
-    ORDER_VERIFY,    // some chunks of the snapshot of `slot`, from chunk `offset` on
+    // history is removed if less than `bytes` are free. It first reserves
+    // space, also in the last snapshot, of `slot`
+    ORDER_VERIFY, // some chunks of the snapshot of `slot`, from chunk `offset` on
 };
 
 struct snapshot_order {
@@ -42,9 +44,12 @@ struct snapshot_order {
     cs_slot slot;
     uint64_t offset;
     uint64_t bytes;
-    uint64_t cookie; // returned in the notice
+    uint64_t cookie;        // returned in the notice
+    uint64_t reserve_bytes; // MEASURE: for spares_reserve(), and for later files
+    uint64_t reserve_bytes_max;
     struct snapshot_head head;
     struct cs_view data; // valid during the call
+    // READ: `head` has the snapshot's size, if the file may be longer (W9).
     // READ: makes the file a backup, of at most the level in `head`. NULL: it is sent as it is.
     state_record_editor edit;
 };
@@ -66,9 +71,17 @@ struct snapshot_usage { // sizes of the files in the data directory
     uint64_t log_bytes; // segments in use
     uint32_t log_count;
     uint64_t ready_bytes;    // preallocated segments, finished or not
-    uint64_t snapshot_bytes; // finished or not
+    uint64_t snapshot_bytes; // finished or not, with spares and reserved space
+    uint64_t base_bytes;     // the part of that in the file of the order's slot
+    uint64_t other_bytes;    // of all other files on the volume
     uint64_t history_bytes;  // saved by an earlier run
 };
+
+static inline uint64_t snapshot_usage_sum(const struct snapshot_usage *usage)
+{
+    return usage->log_bytes + usage->ready_bytes + usage->snapshot_bytes +
+           usage->history_bytes;
+}
 
 struct snapshot_notice {
     uint32_t kind;

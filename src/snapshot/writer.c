@@ -1,7 +1,8 @@
 #include "snapshot/writer.h"
 
+#include "snapshot/reader.h"
 #include "wal/segment.h"
-#include "wal/snapshot_files.h"
+#include "wal/spares.h"
 
 #include "base/check.h"
 
@@ -53,10 +54,7 @@ snapshot_writer_begin(struct snapshot_writer *writer, cs_slot slot, uint64_t byt
     if (removed != 0 && removed != -ENOENT) {
         return check_name_change(writer, -removed);
     }
-    if (files->free_bytes(files->context) < bytes) {
-        return check_name_change(writer, ENOSPC);
-    }
-    writer->handle = files->open_file(files->context, name, true);
+    writer->handle = spares_open(files, name, bytes, writer->reserve_bytes);
     return check_name_change(writer, writer->handle < 0 ? -writer->handle : 0);
 }
 
@@ -244,9 +242,24 @@ void snapshot_writer_fini(struct snapshot_writer *writer)
     if (writer->slot > 0) { // a finished file was renamed, so nothing is removed
         char name[FILES_NAME_BYTES];
         snapshot_name(name, SNAPSHOT_PREPARE, writer->slot);
-        (void)files->remove_file(files->context, name);
+        if (writer->reserve_bytes == 0 || !spares_keep(files, name)) {
+            (void)files->remove_file(files->context, name);
+        }
     }
     free(writer->parity);
     buffer_fini(&writer->index);
     *writer = (struct snapshot_writer){.handle = -1};
+}
+
+void snapshot_trim(const struct files *files, cs_slot slot)
+{
+    struct snapshot_reader reader;
+    if (slot == 0 || files->reserve == NULL) {
+        return;
+    }
+    if (snapshot_reader_open(&reader, files, slot, SNAPSHOT_ANY_TYPE) == WAL_OK &&
+        files->size_of(files->context, reader.handle) > (int64_t)reader.head.file_bytes) {
+        (void)files->trim(files->context, reader.handle, reader.head.file_bytes);
+    }
+    snapshot_reader_close(&reader);
 }

@@ -29,6 +29,8 @@ struct snapshot_writer {
     uint64_t chunk_count;
     uint64_t record_count;
     uint32_t newest_type;
+    // Set by a running node before it begins: the space that the file gets, and keeps (W9).
+    uint64_t reserve_bytes;
     char error[256];
 };
 
@@ -60,7 +62,10 @@ enum wal_status snapshot_writer_copy(struct snapshot_writer *writer,
                                      uint64_t offset);
 enum wal_status snapshot_writer_end_copy(struct snapshot_writer *writer);
 
-/* Removes the file unless it is finished. */
+/* Removes the file, or makes it a spare, unless it is finished. */
 void snapshot_writer_fini(struct snapshot_writer *writer);
+
+/* Cuts the zeros after a finished snapshot off its file: earlier releases refuse them (W9). */
+void snapshot_trim(const struct files *files, cs_slot slot);
 
 #endif

@@ -1,7 +1,7 @@
 #include "wal/catalog.h"
 
 #include "base/alloc.h"
-#include "wal/snapshot_files.h"
+#include "wal/spares.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -14,7 +14,8 @@ static void note_name(void *context, const char *name)
     enum snapshot_kind kind = SNAPSHOT_FINISHED;
     cs_slot slot = 0;
     catalog->has_snapshots =
-        catalog->has_snapshots || snapshot_parse_name(name, &kind, &slot);
+        catalog->has_snapshots ||
+        (snapshot_parse_name(name, &kind, &slot) && !spares_has_slot(slot));
     if (!segment_parse_name(name, &item.kind, &item.number)) {
         return;
     }

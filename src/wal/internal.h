@@ -19,7 +19,6 @@
 
 enum {
     WAL_READY_SEGMENTS_MAX = 8,
-    WAL_ERROR_BYTES = 512,
     WAL_MEAN_BLOCKS = 32, // the weight of the past in mean_block_bytes
     WAL_READ_CHUNK_BYTES = EXTENT_SPAN_BYTES,
     WAL_READ_IDLE_BYTES = 1024 * 1024, // a larger buffer is freed after a read
@@ -54,8 +53,10 @@ struct wal {
     struct cs_digest digest;   // of the last block
     uint64_t mean_block_bytes; // moving average of the blocks that this boot wrote
     struct wal_segment segment;
-    uint64_t ready_count; // preallocated segments, from segment.number + 1 on
-    uint8_t *buffer;      // fits the largest block
+    uint64_t ready_count;   // preallocated segments, from segment.number + 1 on
+    uint64_t ready_wanted;  // by the limit, if that is more than by the settings
+    uint64_t log_bytes_max; // no ready segment is begun beyond this
+    uint8_t *buffer;        // fits the largest block
     struct extents extents;
     struct faults faults;
     struct wal_damage *damages; // found at startup
@@ -64,6 +65,8 @@ struct wal {
     uint64_t log_file_count;
     uint64_t log_file_bytes; // of all of them
     cs_slot begin;           // slots up to this one cannot be read, only chain(begin)
+    struct wal_old_files
+        old; // by the superblock on disk, which a start may not have updated yet
     bool has_old_files;
     struct segment_reader reader; // for wal_read()
     uint64_t reader_active;   // number of the last segment when `reader` was last used
@@ -113,6 +116,9 @@ bool wal_read_chain(struct wal *wal, cs_slot slot, struct paxos_digest *out_chai
 
 /* Marks the segments up to `last` as obsolete. */
 void wal_forget_segments(struct wal *wal, uint64_t last);
+
+/* Call when wal->superblock has been read or written: its obsolete files may then go. */
+void wal_note_stored(struct wal *wal);
 
 /* The approximate size of the log after the slot. */
 uint64_t wal_bytes_after(const struct wal *wal, cs_slot slot);

@@ -1,6 +1,7 @@
 #include "wal/log_space.h"
 
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 
 #include <stdio.h>
@@ -50,11 +51,18 @@ fits_with(const struct log_writer *log, uint64_t old_bytes, uint64_t bytes_max)
            wal_fits_segments(log->wal, 1, bytes_max - old_bytes);
 }
 
+/* The limit for all segments. */
+static uint64_t find_owned_bytes(const struct log_writer *log)
+{
+    return larger(log->limit.owned_bytes,
+                  log->has_waited ? log->limit.waiting_bytes : log->limit.bytes);
+}
+
 /* True if the next segment needs the space of the obsolete files (S10). */
 static bool needs_old_space(const struct log_writer *log)
 {
     return wal_has_old_files(log->wal) &&
-           !fits_with(log, log->removal.bytes, log->limit.bytes);
+           !fits_with(log, log->removal.bytes, find_owned_bytes(log));
 }
 
 static void report_compacted(struct log_writer *log)
@@ -104,13 +112,18 @@ static uint64_t find_step_bytes(const struct log_writer *log)
     return clock_now_ms() >= removal->resume_at_ms ? REMOVAL_STEP_BYTES : 0;
 }
 
+/* A segment that is still wanted could not be created, so an obsolete one takes its place (W9). */
 static void request_removal(struct log_writer *log)
 {
     if (log->is_helper_busy || log->has_failed || log->is_stopping ||
         !wal_has_old_files(log->wal)) {
         return;
     }
+    uint64_t number = 0;
+    bool reuses = wal_wants_segment(log->wal, &number) &&
+                  wal_fits_segments(log->wal, 1, find_owned_bytes(log));
     const struct helper_job job = {.kind = HELPER_REMOVE,
+                                   .number = reuses ? number : 0,
                                    .old = wal_old_files_of(log->wal),
                                    .step_bytes = find_step_bytes(log)};
     if (job.step_bytes > 0) {
@@ -148,7 +161,8 @@ void log_space_wait(struct log_writer *log)
 {
     log->is_waiting = true;
     log->has_waited = true;
-    if (log->retry_at_ms > 0) {
+    log->lacks_next = !wal_has_next_segment(log->wal);
+    if (log->retry_at_ms > 0 && wal_is_in_last_segment(log->wal)) {
         wal_set_full(log->wal, true); // the helper could not create one
     }
     if (!wal_has_space(log->wal)) {
@@ -161,6 +175,19 @@ void log_space_stop_waiting(struct log_writer *log)
 {
     log->is_waiting = false;
     log->resume_at_ms = 0;
+}
+
+/* Passes the limit to the log, and ends the wait of a commit that may now begin its segment. */
+static void apply_limit(struct log_writer *log)
+{
+    const struct wal_limit *limit = &log->limit;
+    wal_set_limit(log->wal, log->has_waited ? limit->waiting_bytes : limit->bytes,
+                  limit->ready_count);
+    if (log->lacks_next && wal_has_next_segment(log->wal)) {
+        log->lacks_next = log->is_overdue = false;
+        log->overdue_at_ms = 0;
+        log_space_stop_waiting(log);
+    }
 }
 
 void log_space_take_limit(struct log_writer *log, const struct wal_limit *limit)
@@ -178,35 +205,38 @@ void log_space_take_limit(struct log_writer *log, const struct wal_limit *limit)
     log_space_report(log);
 }
 
-/* The limit allows no segment, so an earlier failure to create one no longer matters. */
-static void stay_at_limit(struct log_writer *log)
+/* A commit that the limit blocks for too long makes the node count as full. */
+static void time_wait(struct log_writer *log)
 {
     uint64_t now_ms = clock_now_ms();
-    log->retry_at_ms = 0;
-    wal_set_full(log->wal, false);
-    if (log->is_waiting && !log->is_overdue && log->overdue_at_ms == 0) {
+    if (log->lacks_next && !log->is_overdue && log->overdue_at_ms == 0) {
         log->overdue_at_ms = now_ms + WAL_LIMIT_GRACE_MS;
     } else if (log->overdue_at_ms > 0 && now_ms >= log->overdue_at_ms) {
         log->overdue_at_ms = 0;
         log->is_overdue = true;
     }
-    log_space_report(log);
 }
 
 /* True if the limit allows another segment. Removes preallocated ones that exceed it (S10). */
 static bool enforce_limit(struct log_writer *log)
 {
-    const struct wal_limit *limit = &log->limit;
-    while (!log->has_waited && wal_trim_ready(log->wal, limit->bytes)) {
+    uint64_t owned_bytes = find_owned_bytes(log);
+    while (!log->has_waited && wal_trim_ready(log->wal, owned_bytes)) {
         // One file at a time.
     }
-    uint64_t bytes_max = log->is_waiting ? limit->waiting_bytes : limit->bytes;
-    if (!wal_fits_segments(log->wal, 1, bytes_max)) {
-        stay_at_limit(log);
-        return false;
+    bool fits = wal_fits_segments(log->wal, 1, owned_bytes);
+    if (!fits) { // an earlier failure to create a segment no longer matters
+        log->retry_at_ms = 0;
+        wal_set_full(log->wal, false);
     }
-    log->overdue_at_ms = 0;
-    return !needs_old_space(log);
+    if (wal_segment_bytes(log->wal) + log->settings.segment_bytes >
+        log->limit.waiting_bytes) {
+        time_wait(log);
+    } else {
+        log->overdue_at_ms = 0;
+    }
+    log_space_report(log);
+    return fits && !needs_old_space(log);
 }
 
 static void request_segment(struct log_writer *log)
@@ -226,6 +256,7 @@ static void request_segment(struct log_writer *log)
 
 void log_space_request(struct log_writer *log)
 {
+    apply_limit(log);
     request_segment(log);
     request_removal(log);
 }
@@ -237,8 +268,6 @@ bool log_space_take_prepared(struct log_writer *log,
     if (prepared->status == WAL_OK) {
         wal_adopt_segment(log->wal, prepared->number);
         log->retry_at_ms = 0;
-        log->is_overdue = false;
-        log_space_stop_waiting(log);
     } else if (prepared->status == WAL_FULL || prepared->status == WAL_UNUSABLE) {
         if (prepared->status == WAL_UNUSABLE && log->retry_at_ms == 0) {
             log_line(LOG_LEVEL_WARN, "event=segment_not_prepared text=\"%s\"",
@@ -246,7 +275,8 @@ bool log_space_take_prepared(struct log_writer *log,
         }
         wal_set_space_error(log->wal, prepared->message);
         // Reports a full disk immediately, other causes only if a commit is already waiting.
-        if (prepared->status == WAL_FULL || log->is_waiting) {
+        if (wal_is_in_last_segment(log->wal) &&
+            (prepared->status == WAL_FULL || log->is_waiting)) {
             wal_set_full(log->wal, true);
         }
         log->retry_at_ms = clock_now_ms() + WAL_SPACE_RETRY_MS;
@@ -254,6 +284,5 @@ bool log_space_take_prepared(struct log_writer *log,
         return false;
     }
     log_space_report(log);
-    request_removal(log); // the two jobs take turns
     return true;
 }

@@ -384,7 +384,8 @@ static void finish(struct log_writer *log)
     if (!log->has_failed) {
         sync_written(log);
     }
-    while (wal_has_old_files(log->wal)) {
+    // If a segment is missing, the next start may need the space of an obsolete one (W9).
+    while (wal_has_old_files(log->wal) && !wal_wants_segment(log->wal, &(uint64_t){0})) {
         wal_remove_old_file(log->wal, WAL_WHOLE_FILE);
     }
     if (!log->has_failed && wal_record_end(log->wal) != WAL_OK) {

@@ -68,6 +68,7 @@ struct log_writer {
 
     bool is_helper_busy;
     bool is_waiting;    // a commit waits for a segment
+    bool lacks_next;    // ... that is not ready, or is beyond the limit
     bool is_overdue;    // ... for too long, because of the limit
     bool has_waited;    // the next commit has waited: keep its segment beyond the limit
     bool is_compacting; // the engine waits until the old files are removed

@@ -36,7 +36,8 @@ enum helper_job_kind { HELPER_PREPARE, HELPER_REMOVE, HELPER_STOP };
 
 struct helper_job {
     enum helper_job_kind kind;
-    uint64_t number; // PREPARE: for segment_prepare()
+    // Of the wanted segment, or 0. REMOVE first tries to reuse an obsolete one for it.
+    uint64_t number;
     enum wal_fill fill;
     struct wal_old_files old; // REMOVE: for wal_shrink_old_files()
     uint64_t step_bytes;
@@ -45,7 +46,7 @@ struct helper_job {
 struct helper_prepared {
     uint64_t number;
     enum wal_status status;
-    char message[512];
+    char message[WAL_ERROR_BYTES];
 };
 
 struct helper_removed {

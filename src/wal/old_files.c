@@ -6,14 +6,20 @@
  * file is found under the name of a complete one. It keeps a name until the end, so that the disk
  * budget still counts it as this node's (S10). No step needs to be durable: a start reads an
  * obsolete file under neither name.
+ *
+ * A file whose space the node could not get again is wiped and reused instead (W9).
  */
 #include "wal/internal.h"
-#include "wal/snapshot_files.h"
+#include "wal/spares.h"
+
+#include <errno.h>
+#include <stdio.h>
 
 struct old_file {
     struct wal_old_files old;
     char name[FILES_NAME_BYTES];         // "": none is found yet
     char partial_name[FILES_NAME_BYTES]; // its prepare- name
+    bool is_snapshot;
 };
 
 static bool is_begun(const struct old_file *file)
@@ -35,13 +41,16 @@ static void note_old(void *context, const char *name)
     if (segment_parse_name(name, &kind, &number) && number <= file->old.last_segment) {
         segment_name(file->name, kind, number);
         segment_name(file->partial_name, SEGMENT_PREPARE, number);
+        file->is_snapshot = false;
     } else if (snapshot_parse_name(name, &snapshot, &slot) &&
                slot < file->old.base_slot) {
         snapshot_name(file->name, snapshot, slot);
         snapshot_name(file->partial_name, SNAPSHOT_PREPARE, slot);
+        file->is_snapshot = snapshot == SNAPSHOT_FINISHED;
     } else if (snapshot_parse_history_name(name, &slot) && slot < file->old.base_slot) {
         snapshot_history_name(file->name, slot);
         snapshot_name(file->partial_name, SNAPSHOT_PREPARE, slot);
+        file->is_snapshot = false;
     }
 }
 
@@ -84,8 +93,39 @@ bool wal_shrink_old_files(const struct files *files,
     if (files->list(files->context, &listing) != 0 || file.name[0] == '\0') {
         return false;
     }
+    if (file.is_snapshot && files->reserve != NULL && rename_to_partial(files, &file) &&
+        spares_keep(files, file.name)) {
+        return true;
+    }
     return shrink(files, &file, step_bytes, out_freed_bytes) ||
            files->remove_file(files->context, file.name) == 0;
+}
+
+enum wal_status wal_reuse_segment(const struct files *files,
+                                  struct wal_old_files old,
+                                  uint64_t bytes,
+                                  uint64_t number,
+                                  char out_error[WAL_ERROR_BYTES])
+{
+    struct old_file file = {.old.last_segment = old.last_segment};
+    const struct files_listing listing = {.on_name = note_old, .context = &file};
+    char ready[FILES_NAME_BYTES];
+    segment_name(ready, SEGMENT_READY, number);
+    if (old.last_segment == 0 || files->list(files->context, &listing) != 0 ||
+        file.name[0] == '\0' || !rename_to_partial(files, &file)) {
+        return WAL_FULL;
+    }
+    int error = segment_wipe(files, file.name, bytes);
+    error = error != 0 ? error : -files->rename_file(files->context, file.name, ready);
+    if (error == EBUSY || (error != 0 && segment_classify_error(error) != WAL_FAILED)) {
+        return WAL_FULL;
+    }
+    error = error != 0 ? error : -files->sync_directory(files->context);
+    if (error != 0) {
+        (void)snprintf(out_error, WAL_ERROR_BYTES, "cannot prepare segment %s: %s", ready,
+                       files_strerror(error).text);
+    }
+    return error == 0 ? WAL_OK : WAL_FAILED;
 }
 
 bool wal_has_old_files(const struct wal *wal)
@@ -95,8 +135,13 @@ bool wal_has_old_files(const struct wal *wal)
 
 struct wal_old_files wal_old_files_of(const struct wal *wal)
 {
-    return (struct wal_old_files){.last_segment = wal->superblock.deleted_segments,
-                                  .base_slot = wal->superblock.base.slot};
+    return wal->old;
+}
+
+void wal_note_stored(struct wal *wal)
+{
+    wal->old = (struct wal_old_files){.last_segment = wal->superblock.deleted_segments,
+                                      .base_slot = wal->superblock.base.slot};
 }
 
 void wal_note_removed(struct wal *wal, struct wal_old_files old)

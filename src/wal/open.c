@@ -8,7 +8,7 @@
  *   2  Zeros replace a torn block. The last block and the superblock are rewritten (rewrite.c).
  *   3  An empty block with the new boot number follows the last block.
  *   4  A new superblock file names the new boot, and that block as its floor.
- *   5  Snapshots that the superblock does not name are removed.
+ *   5  Snapshots that the superblock does not name are removed, or become spares.
  */
 #include "base/alloc.h"
 #include "wal/catalog.h"
@@ -76,6 +76,7 @@ read_superblock(struct wal *wal, const struct catalog *catalog, bool *out_is_new
     observation.superblock = superblock_read(&wal->superblock_file, &wal->superblock);
     switch (recovery_decide(&observation)) {
     case RECOVERY_ACCEPT:
+        wal_note_stored(wal);
         return restored_check_finished(wal);
     case RECOVERY_FORMAT:
         *out_is_new = true;
@@ -413,6 +414,7 @@ static struct wal *new_wal(const struct files *files, const struct wal_settings 
     struct wal *wal = alloc_zeroed(1, sizeof *wal);
     wal->files = *files;
     wal->settings = *settings;
+    wal->log_bytes_max = UINT64_MAX;
     // Only touched pages use memory: one huge page, or as much as the largest block so far.
     wal->buffer = segment_alloc_bulk(block_disk_bytes(wal_block_body_max(settings)));
     superblock_init(&wal->superblock_file, &wal->files);

@@ -1,6 +1,7 @@
 #include "wal/preallocation.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -27,7 +28,24 @@ static enum wal_fill startup_fill(const struct wal *wal)
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
 {
     *out_number = wal->segment.number + wal->ready_count + 1;
-    return wal->ready_count < wal->settings.ready_segments;
+    return wal->ready_count < larger(wal->settings.ready_segments, wal->ready_wanted);
+}
+
+void wal_set_limit(struct wal *wal, uint64_t bytes_max, uint64_t ready_count)
+{
+    wal->log_bytes_max = bytes_max;
+    wal->ready_wanted = wal->settings.is_sparse ? 0 : ready_count;
+}
+
+bool wal_has_next_segment(const struct wal *wal)
+{
+    return wal->ready_count > 0 &&
+           wal->log_file_bytes + wal->settings.segment_bytes <= wal->log_bytes_max;
+}
+
+bool wal_is_in_last_segment(const struct wal *wal)
+{
+    return wal->ready_count == 0 && !wal_has_old_files(wal);
 }
 
 void wal_adopt_segment(struct wal *wal, uint64_t number)
@@ -87,28 +105,39 @@ void wal_set_full(struct wal *wal, bool is_full)
     wal->is_full = is_full;
 }
 
+/* Creates the next ready segment, or else reuses an obsolete one (W9). */
+static enum wal_status prepare_next(struct wal *wal, char out_error[WAL_ERROR_BYTES])
+{
+    uint64_t bytes = wal->settings.segment_bytes;
+    uint64_t number = wal->segment.number + wal->ready_count + 1;
+    enum wal_status status = segment_prepare(
+        &wal->files, bytes, number, startup_fill(wal), out_error, WAL_ERROR_BYTES);
+    if (status == WAL_FULL) {
+        status = wal_reuse_segment(&wal->files, wal->old, bytes, number, out_error);
+    }
+    if (status == WAL_OK) {
+        wal_adopt_segment(wal, number);
+    }
+    return status;
+}
+
 enum wal_status preallocation_ensure(struct wal *wal)
 {
-    if (wal->ready_count > 0) {
+    if (wal_has_next_segment(wal)) {
         return WAL_OK;
     }
     if (wal->has_helper) {
         return wal_set_error(wal, WAL_FULL, "the next segment of the log is not ready");
     }
-    uint64_t number = wal->segment.number + 1;
     char error[WAL_ERROR_BYTES] = "";
-    enum wal_status status =
-        segment_prepare(&wal->files, wal->settings.segment_bytes, number,
-                        startup_fill(wal), error, sizeof error);
-    if (status == WAL_OK) {
-        wal_adopt_segment(wal, number);
-    } else if (status == WAL_FULL) {
+    enum wal_status status = prepare_next(wal, error);
+    if (status == WAL_FULL) {
         wal_set_space_error(wal, error);
         wal->is_full = true;
         (void)wal_set_error(
             wal, status,
             "%s. Free some disk space, but delete nothing in the data directory.", error);
-    } else {
+    } else if (status != WAL_OK) {
         (void)wal_set_error(wal, status, "%s", error);
     }
     return status;
@@ -141,9 +170,8 @@ static int is_usable(struct wal *wal, const char *name)
 /* Keeps the ready segments that follow the log without a gap. Returns 0 or an errno. */
 static int adopt_ready(struct wal *wal, const struct catalog *catalog)
 {
-    uint64_t number = 0;
-    while (wal_wants_segment(wal, &number) &&
-           catalog_has(catalog, SEGMENT_READY, number)) {
+    for (uint64_t number = wal->segment.number + 1;
+         catalog_has(catalog, SEGMENT_READY, number); number++) {
         char name[FILES_NAME_BYTES];
         segment_name(name, SEGMENT_READY, number);
         int can_use = is_usable(wal, name);
@@ -155,7 +183,7 @@ static int adopt_ready(struct wal *wal, const struct catalog *catalog)
     return 0;
 }
 
-/* Deletes all other preallocated files. Returns 0 or an errno. */
+/* Deletes all other preallocated files, except obsolete ones. Returns 0 or an errno. */
 static int remove_leftovers(struct wal *wal, const struct catalog *catalog)
 {
     const struct files *files = &wal->files;
@@ -164,7 +192,8 @@ static int remove_leftovers(struct wal *wal, const struct catalog *catalog)
         const struct named_segment *item = &catalog->items[i];
         bool is_adopted = item->kind == SEGMENT_READY && item->number >= first &&
                           item->number < first + wal->ready_count;
-        if (item->kind == SEGMENT_LOG || is_adopted) {
+        if (item->kind == SEGMENT_LOG || is_adopted ||
+            item->number <= wal->old.last_segment) {
             continue;
         }
         char name[FILES_NAME_BYTES];
@@ -192,18 +221,15 @@ enum wal_status preallocation_prepare(struct wal *wal)
     uint64_t number = 0;
     while (wal_wants_segment(wal, &number)) {
         char error[WAL_ERROR_BYTES] = "";
-        enum wal_status status =
-            segment_prepare(&wal->files, wal->settings.segment_bytes, number,
-                            startup_fill(wal), error, sizeof error);
+        enum wal_status status = prepare_next(wal, error);
         if (status == WAL_FULL || status == WAL_UNUSABLE) {
             wal_set_space_error(wal, error);
-            wal_set_full(wal, status == WAL_FULL);
+            wal_set_full(wal, status == WAL_FULL && wal->ready_count == 0);
             return WAL_OK;
         }
         if (status != WAL_OK) {
             return wal_set_error(wal, status, "%s", error);
         }
-        wal_adopt_segment(wal, number);
     }
     return WAL_OK;
 }

@@ -63,7 +63,9 @@ int restored_format(const struct files *files,
     int error = check_unused(&file);
     superblock_fini(&file);
     if (error == 0) {
-        error = snapshot_remove_others(files, 0);
+        struct files without_spares = *files;
+        without_spares.reserve = NULL;
+        error = snapshot_remove_others(&without_spares, 0);
     }
     return error == 0 ? restored_format_cleared(files, base, incarnation) : error;
 }

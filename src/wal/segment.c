@@ -166,8 +166,8 @@ fill_with_zeros(const struct files *files, int handle, uint64_t bytes, enum wal_
     size_t step_bytes = fill == WAL_FILL_AT_ONCE ? SEGMENT_CHUNK_BYTES : FILES_STEP_BYTES;
     uint64_t from = fill == WAL_FILL_SPARSE ? bytes - FILES_ALIGN_BYTES : 0;
     size_t chunk = bytes < step_bytes ? (size_t)bytes : step_bytes;
-    uint8_t *zeros =
-        segment_alloc_bulk(bytes < SEGMENT_CHUNK_BYTES ? chunk : SEGMENT_CHUNK_BYTES);
+    uint8_t *zeros = segment_alloc_bulk(
+        bytes < SEGMENT_CHUNK_BYTES ? step_bytes : SEGMENT_CHUNK_BYTES);
     memset(zeros, 0, chunk);
     int error = 0;
     for (uint64_t at = from; at < bytes && error == 0;) {
@@ -283,6 +283,24 @@ enum wal_status segment_prepare(const struct files *files,
                        files_strerror(error).text);
     }
     return status;
+}
+
+int segment_wipe(const struct files *files, const char *name, uint64_t bytes)
+{
+    struct files_identity identity = {0};
+    int handle = files->open_file(files->context, name, false);
+    if (handle < 0) {
+        return -handle;
+    }
+    int64_t size = files->size_of(files->context, handle);
+    bool is_own = size >= 0 && size % FILES_ALIGN_BYTES == 0 &&
+                  files->identify(files->context, handle, &identity) == 0 &&
+                  identity.link_count <= 1;
+    if (!is_own || (bytes > 0 && ((uint64_t)size != bytes || identity.lacks_space))) {
+        (void)files->close_file(files->context, handle);
+        return EBUSY;
+    }
+    return fill_and_close(files, handle, (uint64_t)size, WAL_FILL_IN_STEPS);
 }
 
 /* ---- reading ----------------------------------------------------------------------- */

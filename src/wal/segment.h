@@ -1,7 +1,7 @@
 /*
  * segment.h - the files that hold the blocks: names, headers, preallocation, reading.
  *
- *   prepare-N   is being created, or is obsolete and being removed; a restart deletes it
+ *   prepare-N   is being created, or is obsolete and being removed or wiped; a start never reads it
  *   ready-N     reads as zeros, is synced, and waits to become log-N
  *   log-N       has a header (4 KiB) and blocks. It gets this name when all blocks before
  *               it are durable
@@ -37,7 +37,7 @@ struct segment_header {
     struct paxos_id incarnation;
     struct paxos_id cluster_id; // none if the cluster had not formed
     uint64_t number;            // as in the name
-    uint64_t generation;        // always 1: files are not recycled
+    uint64_t generation;        // always 1: a reused file has another number
     uint64_t first_block;       // number of the first block
     struct cs_digest previous;  // digest of the block before it
     bool has_state;             // the fields below hold the state after that block
@@ -82,6 +82,12 @@ enum wal_status segment_prepare(const struct files *files,
                                 enum wal_fill fill,
                                 char *out_error,
                                 size_t error_bytes);
+
+/*
+ * Durably overwrites a file with zeros (W9). With `bytes` above 0, it must have reserved space of
+ * exactly that size. Returns 0 or an errno; EBUSY: it has not, or has another hard link.
+ */
+int segment_wipe(const struct files *files, const char *name, uint64_t bytes);
 
 /* Reads log files in chunks, one file at a time. */
 struct segment_reader {

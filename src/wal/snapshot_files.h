@@ -2,7 +2,8 @@
  * snapshot_files.h - the names of the snapshots in the data directory, and their cleanup at
  * startup. src/snapshot writes and reads them.
  *
- *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being removed
+ *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being
+ *                        removed; or a spare (spares.h)
  *   snapshot-N           complete and durable
  *   history-N            the changes before that state (node/starting/history_file.h); optional
  *
@@ -33,8 +34,8 @@ void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot);
 bool snapshot_parse_history_name(const char *name, cs_slot *out_slot);
 
 /*
- * Removes all snapshots except the finished one of `kept_slot` (0: keep none). The removals are
- * durable on return. Returns 0 or an errno.
+ * Removes all snapshots except the finished one of `kept_slot` (0: keep none), or makes them
+ * spares. That is durable on return. Returns 0 or an errno.
  */
 int snapshot_remove_others(const struct files *files, cs_slot kept_slot);
 

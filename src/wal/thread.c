@@ -65,6 +65,18 @@ static void prepare(struct helper *helper, const struct helper_job *job)
 
 static void remove_old(struct helper *helper, const struct helper_job *job)
 {
+    struct helper_reply reused = {
+        .kind = HELPER_PREPARE,
+        .prepared = {.number = job->number, .status = WAL_FULL}};
+    if (job->number > 0) {
+        reused.prepared.status =
+            wal_reuse_segment(&helper->files, job->old, helper->settings.segment_bytes,
+                              job->number, reused.prepared.message);
+    }
+    if (reused.prepared.status != WAL_FULL) {
+        mailbox_send(helper->replies, &reused);
+        return;
+    }
     uint64_t started_us = clock_now_us();
     struct helper_removed removed = {.old = job->old};
     removed.has_more = wal_shrink_old_files(&helper->files, job->old, job->step_bytes,

@@ -323,7 +323,11 @@ static enum wal_status store_superblock(struct wal *wal,
     }
     fill_superblock(wal);
     int error = write(&wal->superblock_file, &wal->superblock);
-    return error == 0 ? WAL_OK : wal_fail(wal, "write the", SUPERBLOCK_NAME, error);
+    if (error != 0) {
+        return wal_fail(wal, "write the", SUPERBLOCK_NAME, error);
+    }
+    wal_note_stored(wal);
+    return WAL_OK;
 }
 
 enum wal_status wal_write_superblock(struct wal *wal)
@@ -342,11 +346,16 @@ static void make_learner(struct superblock *superblock, const void *fresh_incarn
     superblock->member = *(const struct paxos_id *)fresh_incarnation;
 }
 
+/* The start needs a new segment, for which a full volume has only the space of an obsolete one. */
 static void adopt_base(struct superblock *superblock, const void *value)
 {
     const struct wal_base *base = value;
     CHECK(base->slot >= superblock->base.slot);
     superblock->base = *base;
+    if (superblock->length < base->slot &&
+        superblock->floor_segment > superblock->deleted_segments) {
+        superblock->deleted_segments = superblock->floor_segment - 1;
+    }
 }
 
 /* Changes the superblock of a closed directory. Returns 0 or an errno. */
@@ -419,7 +428,7 @@ wal_commit(struct wal *wal, struct cs_view records, struct wal_commit *out_commi
         memcpy(wal_block_body(wal), records.data, records.bytes);
     }
     enum wal_status status = wal_write_block(wal, &plan, &after);
-    wal->cannot_begin = status == WAL_FULL && wal->ready_count > 0;
+    wal->cannot_begin = status == WAL_FULL && wal_has_next_segment(wal);
     if (wal->cannot_begin) {
         wal_set_space_error(wal, wal->error);
     }

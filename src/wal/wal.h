@@ -33,6 +33,8 @@ enum wal_status {
 
 enum wal_durability { WAL_SYNC = 0, WAL_INTERVAL, WAL_NONE };
 
+enum { WAL_ERROR_BYTES = 512 };
+
 struct wal_settings {
     uint64_t segment_bytes;  // a multiple of 4 KiB, at least 64 KiB; the server: 64 MiB
     uint32_t ready_segments; // number to preallocate, 1 to 8; the server: 2
@@ -267,7 +269,16 @@ bool wal_shrink_old_files(const struct files *files,
                           uint64_t step_bytes,
                           uint64_t *out_freed_bytes);
 void wal_note_removed(struct wal *wal, struct wal_old_files old);
-/* Both calls in one, for an owner without a helper. */
+/*
+ * Turns an obsolete segment of `bytes` into ready-`number` (W9), on any thread like the call above.
+ * WAL_FULL: there is none that can be reused. WAL_FAILED is fatal, and sets `out_error`.
+ */
+enum wal_status wal_reuse_segment(const struct files *files,
+                                  struct wal_old_files old,
+                                  uint64_t bytes,
+                                  uint64_t number,
+                                  char out_error[WAL_ERROR_BYTES]);
+/* wal_shrink_old_files() and wal_note_removed() in one, for an owner without a helper. */
 void wal_remove_old_file(struct wal *wal, uint64_t step_bytes);
 
 /* The size of the segments in use, and of the snapshot that the log begins with (0: unknown). */
@@ -297,12 +308,20 @@ void wal_adopt_segment(struct wal *wal, uint64_t number);
 
 /* The log's share of the disk (S10). */
 struct wal_limit {
-    uint64_t bytes;         // all segments, including preallocated ones
+    uint64_t bytes;         // of the segments in use
     uint64_t waiting_bytes; // the same while a commit waits for a segment
+    uint64_t owned_bytes;   // of all segments, if above those limits
+    uint64_t ready_count;   // to keep ready, if above the setting (W9)
     // The size of the next snapshot, if the disk is too small for it and the log; else 0.
     uint64_t snapshot_bytes;
 };
 
+/* The log begins no segment beyond `bytes_max`, and wants at least `ready_count` ready ones. */
+void wal_set_limit(struct wal *wal, uint64_t bytes_max, uint64_t ready_count);
+/* True if a segment is ready, and the limit allows the log to begin it. */
+bool wal_has_next_segment(const struct wal *wal);
+/* True if no segment is ready, and no obsolete file is left from which to make one. */
+bool wal_is_in_last_segment(const struct wal *wal);
 /* True if the segments would total at most `bytes_max` after adding `count` more. */
 bool wal_fits_segments(const struct wal *wal, uint32_t count, uint64_t bytes_max);
 /* Removes the last preallocated segment if the total exceeds `bytes_max`. False if it did not. */
@@ -312,8 +331,8 @@ bool wal_trim_ready(struct wal *wal, uint64_t bytes_max);
 void wal_use_helper(struct wal *wal);
 
 /*
- * False if the next segment could not be created, or the last commit could not switch to it. Writes
- * that would grow the state then get 507.
+ * False if the log is in its last segment and the next could not be created, or if the last
+ * commit could not switch to it. Writes that would grow the state then get 507.
  */
 bool wal_has_space(const struct wal *wal);
 void wal_set_full(struct wal *wal, bool is_full);

@@ -119,6 +119,9 @@ struct wire_snapshot_part {
     struct cs_view data; // at most WIRE_SNAPSHOT_BYTES_MAX
 };
 
+// Added to the limit of a disk that other files have filled (S9). Up to 0.9.0 it means no limit.
+#define WIRE_LIMIT_CONFINED ((uint64_t)1 << 62)
+
 /* A node's report on its state (S8, S9). */
 struct wire_report {
     uint32_t from;

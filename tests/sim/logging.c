@@ -414,6 +414,11 @@ void logging_segment_done(struct world *world, struct node *node, uint64_t prepa
                              : wal_choose_fill(log->wal);
     enum wal_status status =
         wal_prepare_segment(&node->files, &settings, log->segment_number, fill);
+    if (status == WAL_FULL) {
+        char error[WAL_ERROR_BYTES];
+        status = wal_reuse_segment(&node->files, wal_old_files_of(log->wal),
+                                   settings.segment_bytes, log->segment_number, error);
+    }
     if (node->crash_plan == CRASH_IN_SEGMENT) {
         world->stats->crashes_in_segment += sim_disk_is_off(node->disk);
         TRACE(world, node, "power fails as a segment is made (status %d)", (int)status);
@@ -521,6 +526,18 @@ static void set_base(struct world *world, struct node *node)
     CHECK(node_push(world, node, &item));
 }
 
+/* On a full disk, a wanted segment comes before any removal (W9). True if that was this step. */
+static bool reuses_segment(struct world *world, struct node *node)
+{
+    uint64_t segments = world->stats->segments;
+    uint64_t life = node->life;
+    if (node->log.is_disk_full) {
+        ask_for_segment(world, node);
+        logging_segment_done(world, node, node->log.preparation);
+    }
+    return !node->is_up || node->life != life || world->stats->segments > segments;
+}
+
 void logging_cut(struct world *world, struct node *node, uint64_t life)
 {
     struct log_thread *log = &node->log;
@@ -530,7 +547,7 @@ void logging_cut(struct world *world, struct node *node, uint64_t life)
     keeping_may_crash(world, node);
     if (log->base.slot != 0) {
         set_base(world, node);
-    } else if (wal_has_old_files(log->wal)) {
+    } else if (wal_has_old_files(log->wal) && !reuses_segment(world, node)) {
         wal_remove_old_file(log->wal, world->seed % 3 == 0
                                           ? WAL_WHOLE_FILE
                                           : world->swarm.segment_bytes / 2);

@@ -70,6 +70,8 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
     sim_disk_reset(node->disk, random_draw(&node->disk_random));
     sim_disk_set_direct(node->disk, !world->swarm.is_buffered);
     sim_disk_set_says_room(node->disk, world->seed % 2 == 0);
+    sim_disk_set_can_reserve(node->disk, world->seed % 4 == 2);
+    node->files = sim_disk_files(node->disk);
     shadow_clear(&node->shadow);
     node->clock = (struct sim_clock){0};
     clock_reset(world, node);

@@ -252,8 +252,8 @@ write_span_at(struct sim_disk *disk, int handle, const struct span *span, bool i
     uint64_t end = span->offset + span->bytes;
     disk->counters.writes++;
     disk->counters.syncs += is_through;
-    if (end > inode->cache_bytes &&
-        end - inode->cache_bytes >
+    if (end > inode_owned_bytes(inode) &&
+        end - inode_owned_bytes(inode) >
             disk_store_free_bytes(&disk->store, disk->capacity_bytes)) {
         return -ENOSPC;
     }
@@ -324,10 +324,44 @@ static int shrink(void *context, int handle, uint64_t bytes)
     if (inode == NULL || inode->handle_count > 1) {
         return inode == NULL ? -EBADF : -EBUSY;
     }
-    if (fate == FATE_DO || disk_store_toss(&disk->store)) {
+    if (bytes > inode->cache_bytes) { // into reserved space, all of which stays
+        CHECK(bytes <= inode->reserved_bytes);
+        inode->cache_bytes = bytes;
+    } else if (fate == FATE_DO || disk_store_toss(&disk->store)) {
         disk_store_shrink(&disk->store, inode, bytes);
     }
     return fate == FATE_DO ? 0 : disk_error_of(disk, fate);
+}
+
+static int trim(void *context, int handle, uint64_t bytes)
+{
+    struct inode *inode = inode_of(disk_of(context), handle);
+    if (inode == NULL) {
+        return -EBADF;
+    }
+    uint64_t owned_bytes = inode_owned_bytes(inode);
+    int result = shrink(context, handle, bytes);
+    inode->reserved_bytes = owned_bytes;
+    return result;
+}
+
+static int reserve(void *context, int handle, uint64_t bytes)
+{
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_ALLOCATE);
+    if (fate != FATE_DO) {
+        return disk_error_of(disk, fate);
+    }
+    struct inode *inode = inode_of(disk, handle);
+    if (inode == NULL) {
+        return -EBADF;
+    }
+    uint64_t owned_bytes = inode_owned_bytes(inode);
+    if (bytes > owned_bytes + disk_store_free_bytes(&disk->store, disk->capacity_bytes)) {
+        return -ENOSPC;
+    }
+    inode->reserved_bytes = bytes > owned_bytes ? bytes : owned_bytes;
+    return 0;
 }
 
 static int sync_file(void *context, int handle)
@@ -382,6 +416,7 @@ static int identify(void *context, int handle, struct files_identity *out_place)
     }
     out_place->id = is_top ? disk->store.place : inode->place;
     out_place->link_count = 1;
+    out_place->used_bytes = is_top ? 0 : inode_owned_bytes(inode);
     return 0;
 }
 
@@ -408,6 +443,8 @@ struct files sim_disk_files(struct sim_disk *disk)
         .write_through = write_through,
         .allocate = allocate,
         .shrink = shrink,
+        .reserve = disk->can_reserve ? reserve : NULL,
+        .trim = trim,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,
@@ -451,6 +488,11 @@ void sim_disk_destroy(struct sim_disk **disk)
 void sim_disk_set_direct(struct sim_disk *disk, bool is_direct_now)
 {
     disk->is_direct = is_direct_now;
+}
+
+void sim_disk_set_can_reserve(struct sim_disk *disk, bool can_reserve)
+{
+    disk->can_reserve = can_reserve;
 }
 
 void sim_disk_set_says_room(struct sim_disk *disk, bool says_room)

@@ -77,6 +77,9 @@ void sim_disk_set_direct(struct sim_disk *disk, bool is_direct);
 /* Whether files.free_bytes tells the free space: not unless told to. */
 void sim_disk_set_says_room(struct sim_disk *disk, bool says_room);
 
+/* Whether later tables have files.reserve, which counts as SIM_DISK_ALLOCATE. */
+void sim_disk_set_can_reserve(struct sim_disk *disk, bool can_reserve);
+
 /*
  * Free space may be taken away and given back: calls that grow a file past it get
  * -ENOSPC.

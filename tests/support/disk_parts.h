@@ -34,6 +34,7 @@ struct sim_disk {
     struct disk_store image; // of an earlier time
     uint64_t capacity_bytes;
     bool says_room;
+    bool can_reserve;
     bool is_direct;
     bool is_off;
     bool is_crash_armed;

@@ -88,6 +88,7 @@ static void free_inode(struct disk_store *store, struct inode *inode)
     inode->dirty_count = 0;
     inode->cache_bytes = 0;
     inode->media_bytes = 0;
+    inode->reserved_bytes = 0;
     inode->handle_count = 0;
     inode->directory = 0;
     inode->is_used = false;
@@ -366,7 +367,7 @@ uint64_t disk_store_free_bytes(const struct disk_store *store, uint64_t capacity
     for (size_t i = 0; i < store->inode_count; i++) {
         const struct inode *inode = store->inodes[i];
         if (inode->handle_count > 0 || is_named(&store->cache, (int)i)) {
-            used += (inode->cache_bytes + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+            used += (inode_owned_bytes(inode) + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
         }
     }
     return used < capacity_bytes ? capacity_bytes - used : 0;
@@ -404,6 +405,7 @@ void disk_store_shrink(struct disk_store *store, struct inode *inode, uint64_t b
         write_page(store, inode, index, ZEROS, ALL_SECTORS);
     }
     inode->cache_bytes = bytes;
+    inode->reserved_bytes = 0;
 }
 
 void disk_store_flush_span(struct inode *inode, const struct span *span, enum flush flush)

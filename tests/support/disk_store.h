@@ -31,9 +31,10 @@ struct inode {
     uint64_t directory; // the number of a subdirectory, which copies keep; 0: a file
     uint32_t handle_count;
     uint64_t place; // what files.identify answers: another one in every copy of a file
-    uint64_t cache_bytes; // the file's size
-    uint64_t media_bytes; // the size that a crash is sure to leave
-    struct page **pages;  // NULL: reads zero
+    uint64_t cache_bytes;    // the file's size
+    uint64_t media_bytes;    // the size that a crash is sure to leave
+    uint64_t reserved_bytes; // its space, if that is more than its size
+    struct page **pages;     // NULL: reads zero
     size_t page_count;
     size_t *dirty_pages;
     size_t dirty_count;
@@ -144,6 +145,12 @@ struct page *disk_store_page(struct disk_store *store, struct inode *inode, size
 void disk_store_rot(struct disk_store *store, struct inode *inode, size_t index);
 
 /* What is left of `capacity_bytes` beside files that a name or a handle leads to. */
+static inline uint64_t inode_owned_bytes(const struct inode *inode)
+{
+    return inode->reserved_bytes > inode->cache_bytes ? inode->reserved_bytes
+                                                      : inode->cache_bytes;
+}
+
 uint64_t disk_store_free_bytes(const struct disk_store *store, uint64_t capacity_bytes);
 
 /* `to` becomes a disk with the files that `from` has on its media; its chance goes on. */

@@ -127,6 +127,9 @@ tier_check_release() {
     step takeover-crashes counts env FAULTS=all PARTS='crash renames full' bash tests/system/swap/takeover_crashes.sh
     step takeover-failures counts env FAULTS=all PARTS='broken three' bash tests/system/swap/takeover_crashes.sh
     step takeover-fetches counts env FAULTS=all PARTS='lagging left' bash tests/system/swap/takeover_crashes.sh
+    for system in ext4 xfs btrfs; do
+        step "own-space-$system" counts env FILE_SYSTEMS="$system $system $system" bash tests/system/disks/own_space.sh
+    done
     step swap-history counts env CELLS='*' bash tests/system/swap/history.sh
     step swap-advice counts env PARTS=all bash tests/system/swap/advice.sh
     step swap-refusals counts env FAULTS=all bash tests/system/swap/refusals.sh

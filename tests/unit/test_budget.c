@@ -142,6 +142,60 @@ static void a_roomy_volume_asks_for_no_snapshot(void **state)
     assert_true(budget_of(&facts).wants_snapshot);
 }
 
+/* The node on a large volume has taken all that it may own. Then another program takes the rest. */
+static struct budget_facts confined_node(uint64_t state_bytes, uint64_t segment_bytes)
+{
+    struct budget_facts facts = empty_node(100 * MIB * MIB, segment_bytes);
+    facts.state_bytes = state_bytes;
+    const struct replica_budget roomy = budget_of(&facts);
+    assert_false(roomy.is_confined);
+    facts.ready_bytes = roomy.ready_count * segment_bytes;
+    facts.base_bytes = roomy.snapshot_bytes;
+    facts.base_file_bytes = roomy.reserve_bytes;
+    facts.snapshot_file_bytes = 2 * roomy.reserve_bytes;
+    facts.capacity_bytes =
+        facts.log_bytes + facts.ready_bytes + facts.snapshot_file_bytes;
+    facts.other_bytes = 100 * MIB * MIB - facts.capacity_bytes;
+    return facts;
+}
+
+static void assert_lives_in_its_space(struct budget_facts facts)
+{
+    const uint64_t segments_bytes = facts.log_bytes + facts.ready_bytes;
+    const struct replica_budget first = budget_of(&facts);
+    assert_true(first.is_confined);
+    assert_true(first.state_bytes_max >=
+                facts.state_bytes + facts.state_bytes / 4 + 14 * MIB);
+    assert_true(first.log_bytes_max + facts.segment_bytes <= segments_bytes);
+    assert_int_equal(first.owned_log_bytes, segments_bytes);
+    facts.state_bytes = first.state_bytes_max + 2 * (uint64_t)REPLICA_ANSWERS_BYTES;
+    facts.session_count = LIMIT_SESSIONS;
+    facts.deletion_bytes = LIMIT_DELETIONS_BYTES;
+    const struct replica_budget last = budget_of(&facts);
+    assert_false(last.is_short || last.is_crowded);
+    assert_true(last.snapshot_bytes <= facts.base_file_bytes);
+    assert_true(last.reserve_bytes_max >= facts.base_file_bytes); // it gives nothing up
+    assert_int_equal(last.state_bytes_max, first.state_bytes_max);
+}
+
+static void on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof SEGMENTS / sizeof SEGMENTS[0]; i++) {
+        for (uint64_t bytes = 0; bytes < MIB * MIB; bytes += bytes / 20 + 300000) {
+            assert_lives_in_its_space(confined_node(bytes, SEGMENTS[i]));
+        }
+    }
+}
+
+static void a_volume_that_the_node_has_filled_itself_does_not_confine_it(void **state)
+{
+    (void)state;
+    struct budget_facts facts = confined_node(100 * MIB, 64 * MIB);
+    facts.other_bytes = 20 * MIB;
+    assert_false(budget_of(&facts).is_confined);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +207,8 @@ int main(void)
         cmocka_unit_test(deletes_make_space_on_a_volume_without_a_free_byte),
         cmocka_unit_test(the_state_grows_only_as_far_as_fits_beside_a_larger_snapshot),
         cmocka_unit_test(a_roomy_volume_asks_for_no_snapshot),
+        cmocka_unit_test(on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter),
+        cmocka_unit_test(a_volume_that_the_node_has_filled_itself_does_not_confine_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -172,6 +172,37 @@ static void the_limit_of_a_disk_outlasts_a_restart_of_its_node(void **state)
     nodes_free(&nodes);
 }
 
+static void confine(struct nodes *nodes, uint32_t seat)
+{
+    nodes->node[seat].replica->space.budget.is_confined = true;
+    reports_set_disk(nodes->node[seat].replica, LIMIT_BYTES - 1);
+    nodes_run(nodes, 1000);
+}
+
+static void a_filled_volume_limits_the_state_only_if_a_quorum_needs_it(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    uint32_t small = 0;
+    struct nodes *nodes = begin(&leader, &small);
+    uint32_t other = 3 - leader - small;
+    const struct replica *replica = nodes->node[leader].replica;
+    confine(nodes, small);
+    assert_true(replica_state_limit(replica).bytes_max > LIMIT_BYTES);
+    nodes_kill(nodes, other);
+    nodes_run(nodes, 3000);
+    assert_int_equal(replica_state_limit(replica).bytes_max, LIMIT_BYTES - 1);
+    nodes_free(&nodes);
+
+    nodes = begin(&leader, &small);
+    confine(nodes, small);
+    confine(nodes, 3 - leader - small);
+    assert_int_equal(put(nodes, leader, "a", 299), CS_CREATED);
+    assert_int_equal(put(nodes, leader, "b", 299), CS_CREATED);
+    assert_int_equal(put(nodes, leader, "c", 299), CS_DISK_FULL);
+    nodes_free(&nodes);
+}
+
 static void an_earlier_release_is_told_that_the_disk_is_full(void **state)
 {
     (void)state;
@@ -235,6 +266,7 @@ int main(void)
         cmocka_unit_test(a_queue_of_small_writes_does_not_pass_the_limit),
         cmocka_unit_test(a_node_that_is_not_heard_sets_no_limit),
         cmocka_unit_test(the_limit_of_a_disk_outlasts_a_restart_of_its_node),
+        cmocka_unit_test(a_filled_volume_limits_the_state_only_if_a_quorum_needs_it),
         cmocka_unit_test(an_earlier_release_is_told_that_the_disk_is_full),
         cmocka_unit_test(a_txn_needs_room_for_its_values),
     };

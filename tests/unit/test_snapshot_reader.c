@@ -232,8 +232,47 @@ static void a_torn_file_is_refused(void **state)
         assert_int_equal(open_once(rig, error),
                          pages > INDEX_PAGE ? WAL_OK : WAL_DAMAGED);
     }
-    sim_disk_put_image_back(rig->disk);
-    cut(rig, PAGES, 1);
+}
+
+static void zeros_may_follow_a_nodes_snapshot_but_not_a_backup(void **state)
+{
+    struct snapshot_rig *rig = *state;
+    struct snapshot_report report;
+    struct snapshot_reader reader;
+    assert_int_equal(rig_write(rig, &PLAN), WAL_OK);
+    cut(rig, PAGES, 9);
+    assert_int_equal(rig->files.sync_directory(rig->disk), 0);
+    assert_int_equal(rig_verify(rig, &report), WAL_OK);
+    assert_int_equal(report.bad_spares, 0);
+    sim_disk_keep_image(rig->disk);
+    for (uint64_t page = 0; page < PAGES + 9; page++) { // as without the zeros
+        sim_disk_put_image_back(rig->disk);
+        damage(rig, page, page % 2 == 0);
+        assert_int_equal(rig_verify(rig, &report), WAL_OK);
+        assert_int_equal(report.repaired_count + report.bad_spares, page < PAGES);
+    }
+    assert_int_equal(rig->files.rename_file(rig->disk, RIG_NAME, "backup"), 0);
+    assert_int_equal(snapshot_reader_open_name(&reader, &rig->files, "backup", RIG_TYPES),
+                     WAL_DAMAGED);
+    snapshot_reader_close(&reader);
+}
+
+/* A spare reads as zeros. If one did not, the header of its old snapshot would still not count. */
+static void the_end_of_an_older_snapshot_is_never_taken(void **state)
+{
+    struct snapshot_rig *rig = *state;
+    char error[SNAPSHOT_ERROR_BYTES];
+    uint8_t page[RIG_PAGE];
+    assert_int_equal(rig_write(rig, &PLAN), WAL_OK);
+    cut(rig, PAGES, 9);
+    struct snapshot_head older = rig->head;
+    older.slot--;
+    older.file_bytes += (uint64_t)9 * RIG_PAGE;
+    snapshot_pack_head(page, &older);
+    assert_true(sim_disk_overwrite(rig->disk, RIG_NAME, older.file_bytes - RIG_PAGE, page,
+                                   sizeof page));
+    assert_int_equal(rig_check(rig, &PLAN), 0);
+    damage(rig, 0, false);
     assert_int_equal(open_once(rig, error), WAL_DAMAGED);
 }
 
@@ -402,6 +441,8 @@ int main(void)
         TEST(a_lost_chunk_is_told_and_others_are_read),
         TEST(both_copies_of_head_or_index_must_be_damaged),
         TEST(a_torn_file_is_refused),
+        TEST(zeros_may_follow_a_nodes_snapshot_but_not_a_backup),
+        TEST(the_end_of_an_older_snapshot_is_never_taken),
         TEST(a_file_cut_within_a_page_is_refused),
         TEST(a_chunk_is_only_healed_to_what_it_was),
         TEST(a_head_that_contradicts_the_file_is_refused),

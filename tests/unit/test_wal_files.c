@@ -2,6 +2,7 @@
 #include "unit/support/files_fixture.h"
 
 #include "base/clock.h"
+#include "wal/segment.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -363,12 +364,46 @@ static void a_file_that_a_backup_links_or_reads_is_not_truncated(void **state)
     close_file(fixture, handle);
 }
 
+static void reserved_space_outlasts_a_trim(void **state)
+{
+    enum { BYTES = 4 * 1024 * 1024 };
+    struct files_fixture *fixture = *state;
+    open_directory(fixture);
+    const struct files *files = &fixture->files;
+    int handle = open_file(fixture, "one", true);
+    assert_int_equal(files->reserve(files->context, handle, BYTES), 0);
+    assert_int_equal(files->size_of(files->context, handle), 0);
+    assert_true(place_of(fixture, handle).used_bytes >= BYTES);
+    assert_int_equal(ftruncate(handle, BYTES / 2), 0);
+    assert_int_equal(files->trim(files->context, handle, FILES_ALIGN_BYTES), 0);
+    assert_int_equal(files->size_of(files->context, handle), FILES_ALIGN_BYTES);
+    assert_true(place_of(fixture, handle).used_bytes >= BYTES);
+    close_file(fixture, handle);
+}
+
+static void a_file_with_another_hard_link_is_not_wiped(void **state)
+{
+    struct files_fixture *fixture = *state;
+    open_directory(fixture);
+    close_file(fixture, open_file(fixture, "one", true));
+    char one[sizeof fixture->path + 8];
+    char two[sizeof fixture->path + 8];
+    (void)snprintf(one, sizeof one, "%s/one", fixture->path);
+    (void)snprintf(two, sizeof two, "%s/two", fixture->path);
+    assert_int_equal(link(one, two), 0);
+    assert_int_equal(segment_wipe(&fixture->files, "one", 0), EBUSY);
+    assert_int_equal(unlink(two), 0);
+    assert_int_equal(segment_wipe(&fixture->files, "one", 0), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, files_fixture_set_up, files_fixture_tear_down)
         TEST(new_directory_is_for_its_owner_alone),
+        TEST(reserved_space_outlasts_a_trim),
+        TEST(a_file_with_another_hard_link_is_not_wiped),
         TEST(second_process_is_told_that_the_directory_is_taken),
         TEST(only_the_last_component_is_made),
         TEST(a_file_in_the_place_of_the_directory_is_refused),

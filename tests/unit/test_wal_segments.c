@@ -168,6 +168,10 @@ static void a_full_disk_is_no_reason_not_to_start(void **state)
     assert_int_equal(fixture->files.remove_file(fixture->disk, "ready-0000000003"), 0);
     sim_disk_set_capacity(fixture->disk, 0);
     log_fixture_open(fixture);
+    assert_true(wal_has_space(fixture->wal)); // one segment is still ready
+    wal_close(&fixture->wal);
+    assert_int_equal(fixture->files.remove_file(fixture->disk, "ready-0000000002"), 0);
+    log_fixture_open(fixture);
     assert_false(wal_has_space(fixture->wal));
     log_fixture_assert_recovered(fixture);
 }

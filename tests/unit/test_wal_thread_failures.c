@@ -190,6 +190,22 @@ static void the_log_leaves_free_what_a_snapshot_needs(void **state)
     assert_resumes(rig);
 }
 
+static void on_a_full_disk_the_log_goes_on_in_its_own_segments(void **state)
+{
+    struct wal_rig *rig = *state;
+    struct twin *twin = rig->log->twin;
+    wal_rig_start(rig);
+    shared_disk_set_capacity(&rig->disk, 0);
+    for (int round = 0; round < 20; round++) { // about ten segments
+        wal_rig_append(rig, 1, 25000);
+        wal_rig_receive_durable(rig);
+        twin_decide(twin, twin->length);
+        twin_set_base(twin, twin->length);
+        wal_thread_set_base(rig->thread, &twin->base);
+        wal_rig_receive_kind(rig, WAL_COMPLETION_COMPACTED);
+    }
+}
+
 static void count_ready(void *context, const char *name)
 {
     *(uint32_t *)context += strncmp(name, "ready-", 6) == 0;
@@ -390,6 +406,7 @@ int main(void)
         TEST(a_full_disk_is_told_and_commits_wait_for_room),
         TEST(a_quota_is_not_written_up_to_each_second),
         TEST(the_log_leaves_free_what_a_snapshot_needs),
+        TEST(on_a_full_disk_the_log_goes_on_in_its_own_segments),
         TEST(prepared_segments_beyond_the_limit_are_removed),
         TEST(a_helper_without_descriptors_is_asked_again),
         TEST(a_log_without_descriptors_waits_for_one),

@@ -22,8 +22,8 @@
 
 enum {
     SEGMENT_MIB = 64, // the default of log/segment
-    NODE_SEGMENTS = 3,
-    BASE_STEP = 100, // between the bases that are tried
+    NODE_MIB = 296,   // three segments and the reserve for snapshots (W9)
+    BASE_STEP = 100,  // between the bases that are tried
     TRIES = 99,
 };
 
@@ -60,14 +60,12 @@ static int try_directory(const char *path, uint32_t needed_mib, struct error *ou
                                   : CLI_OK;
 }
 
-/* The last node must find one segment after the others have taken all of theirs. */
+/* The last node must find one segment after the others have taken all their space. */
 static uint32_t mib_for(const struct dev *dev, uint32_t new_count)
 {
     const char *mode = dev->given.durability;
     bool is_sparse = mode != NULL && strcmp(mode, "none") == 0;
-    return new_count == 0 ? 0
-           : is_sparse    ? 1
-                          : SEGMENT_MIB * (NODE_SEGMENTS * (new_count - 1) + 1);
+    return new_count == 0 ? 0 : is_sparse ? 1 : NODE_MIB * (new_count - 1) + SEGMENT_MIB;
 }
 
 int dev_check_directory(const struct dev *dev, struct error *out_error)

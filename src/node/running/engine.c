@@ -20,6 +20,7 @@
 #include "replica/origin.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
+#include "snapshot/writer.h"
 #include "wal/halted.h"
 #include "wal/last_served.h"
 
@@ -163,6 +164,12 @@ int engine_close(struct engine **engine_slot)
         replica_halt(engine->replica) == PAXOS_HALT_NONE) {
         last_served_write(&engine->files, engine->recovery.boot,
                           service_shown_slot(engine->service));
+    }
+    if (status == WAL_OK && engine->replica != NULL && !wants_restart(engine)) {
+        // The log may or may not have completed a compaction in flight.
+        snapshot_trim(&engine->files, replica_storage_of(engine->replica).snapshot_slot);
+        snapshot_trim(&engine->files,
+                      replica_next_base(engine->replica, &(uint64_t){0}).slot);
     }
     routers_close(engine);
     peer_discovery_fini(&engine->discovery);

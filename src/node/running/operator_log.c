@@ -132,6 +132,11 @@ static void log_small_volume(struct operator_log *logged, const struct replica *
         log_line(LOG_LEVEL_WARN, "event=disk_too_small text=\"%s\"", warning.text);
     }
     logged->is_volume_small = is_small;
+    bool is_confined = warnings_add_confined(replica, &warning);
+    if (is_confined && !logged->is_confined) {
+        log_line(LOG_LEVEL_WARN, "event=volume_full text=\"%s\"", warning.text);
+    }
+    logged->is_confined = is_confined;
 }
 
 static void log_ignored_tokens(struct operator_log *logged,

@@ -19,6 +19,7 @@ struct operator_log {            // the state that was last logged
     uint64_t snapshots_next_ms; // rate limit: a busy node takes several a second
     bool is_snapshot_failing;
     bool is_volume_small;
+    bool is_confined;
     bool has_logged_tokens;
     uint32_t differing; // replica_differing()
     uint64_t warnings_next_ms;

@@ -52,6 +52,12 @@ static enum engine_exit exit_code_of(enum wal_status status)
     return ENGINE_EXIT_DIRECTORY;
 }
 
+/* Only the nodes of `consens dev` have fault switches. */
+static bool is_sparse(const struct settings *settings)
+{
+    return settings->log_durability == SETTINGS_NONE && settings->faults != NULL;
+}
+
 enum engine_exit boot_open_directory(struct engine *engine, struct error *out_error)
 {
     const struct settings *settings = engine->settings;
@@ -64,6 +70,11 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
         return code;
     }
     engine->has_files = true;
+    if (is_sparse(settings)) {
+        engine->files.reserve = NULL;
+    } else {
+        files_add_ballast(&engine->files);
+    }
     files_inject_faults(&engine->files, settings->faults);
     return starting_lock(engine, out_error);
 }
@@ -123,9 +134,7 @@ static void fill_wal_settings(struct engine *engine)
         .segment_bytes = engine->settings->log_segment_bytes,
         .ready_segments = READY_SEGMENTS,
         .durability = engine->settings->log_durability,
-        // Only the nodes of `consens dev` have fault switches.
-        .is_sparse =
-            settings->log_durability == SETTINGS_NONE && settings->faults != NULL,
+        .is_sparse = is_sparse(settings),
         .ring_entries = LIMIT_RING_ENTRIES,
         .ring_bytes = LIMIT_RING_BYTES,
         .window_entries = LIMIT_WINDOW_ENTRIES,

@@ -33,6 +33,7 @@ uint32_t warnings_collect(const struct replica *replica,
     "write all keys. Set cluster/secret and restart it. To run without a secret and "    \
     "without this warning, remove all tokens first"
 bool warnings_add_volume(const struct replica *replica, struct error *out); // false: none
+bool warnings_add_confined(const struct replica *replica, struct error *out);
 /* %s, %s: the names of its ends. */
 #define WARNING_LINK                                                                     \
     "the link between %s and %s fails, although both run. Check the addresses, "         \

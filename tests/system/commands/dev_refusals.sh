@@ -142,7 +142,7 @@ refuses "consens dev --port $base" 73 'Read-only' "consens dev --data $home/cons
 enter_tree on-share
 refuses "consens dev --port $base" 73 'cannot sync' "consens dev --data $home/consens-dev-3' --port $base"
 enter_tree on-small
-refuses "consens dev --port $base" 74 'needs 448 MiB' "consens dev --data $home/consens-dev-3' --port $base"
+refuses "consens dev --port $base" 74 'needs 656 MiB' "consens dev --data $home/consens-dev-3' --port $base"
 
 enter_tree on-windows
 serves 'on a Windows drive, make run' "make run PORT=$base OPTIONS=1"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A disk without free space for the log refuses new values until there is as much as the node says.
+# A node that owns no space for its next snapshot refuses new values on a full disk, until there is as much as it says.
 # needs: root
 [ -n "${is_inside:-}" ] || exec unshare --mount env is_inside=1 bash "$0"
 . "$(dirname "$0")/../lib.sh"
@@ -25,7 +25,12 @@ print(answer.status, text)
 PY
 }
 like "a disk of 250 MB takes 400 MB of overwrites" '^20' "$(write_on 400)"
-head -c 250M /dev/zero >"$work/small/other" 2>"$work/head.log" # somebody else fills the disk
+# The directory has no reserve for snapshots, like one of release 0.9.0, when somebody else fills the disk.
+kill_nine 0
+rm "$work/small/data"/prepare-snapshot-*
+head -c 250M /dev/zero >"$work/small/other" 2>"$work/head.log"
+start 0 CONSENS_CONFIG="$work/small.cfg" CONSENS_DATA="$work/small/data"
+until_true 20 is_ready 0
 like "on a full disk it takes no more in the end" '^507 .* needs 40 MiB of free disk space' "$(write_on 130)"
 is "deletes go on" deleted "$(curl -sS -XDELETE "$(url 0)/key")"
 rm "$work/small/other"
