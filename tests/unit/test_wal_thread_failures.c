@@ -190,6 +190,21 @@ static void the_log_leaves_free_what_a_snapshot_needs(void **state)
     assert_resumes(rig);
 }
 
+static void the_segment_in_reserve_is_owned_but_not_begun(void **state)
+{
+    struct wal_rig *rig = *state;
+    struct wal_limit limit = {.bytes = 2 * LOG_FIXTURE_SEGMENT_BYTES,
+                              .waiting_bytes = 2 * LOG_FIXTURE_SEGMENT_BYTES,
+                              .owned_bytes = 3 * LOG_FIXTURE_SEGMENT_BYTES};
+    wal_rig_start(rig);
+    wal_thread_set_limit(rig->thread, &limit);
+    (void)append_until_no_room(rig);
+    assert_true(sim_disk_has_bytes(rig->log->disk, "ready-0000000003", 1));
+    limit.waiting_bytes = UINT64_MAX;
+    wal_thread_set_limit(rig->thread, &limit);
+    assert_resumes(rig);
+}
+
 static void on_a_full_disk_the_log_goes_on_in_its_own_segments(void **state)
 {
     struct wal_rig *rig = *state;
@@ -407,6 +422,7 @@ int main(void)
         TEST(a_quota_is_not_written_up_to_each_second),
         TEST(the_log_leaves_free_what_a_snapshot_needs),
         TEST(on_a_full_disk_the_log_goes_on_in_its_own_segments),
+        TEST(the_segment_in_reserve_is_owned_but_not_begun),
         TEST(prepared_segments_beyond_the_limit_are_removed),
         TEST(a_helper_without_descriptors_is_asked_again),
         TEST(a_log_without_descriptors_waits_for_one),
