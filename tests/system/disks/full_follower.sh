@@ -8,7 +8,7 @@ trap 'umount -l "$work/volume"; finish; exit $?' EXIT
 with_threads 4
 
 mkdir "$work/volume"
-mount -t tmpfs -o size=250M tmpfs "$work/volume"
+mount -t tmpfs -o size=700M tmpfs "$work/volume"
 free_ports 1 && balancer=${ports[0]}
 free_ports 3 && with_etcd
 start 0 CONSENS_DATA="$work/volume/data"
@@ -54,7 +54,7 @@ is "a balancer leads a client to the node" "stored $(ask_etcd maintenance/status
 head -c 1000000 /dev/zero >"$work/large"
 served_when_full=0
 for i in {1..300}; do
-    head -c 250M /dev/zero >>"$work/volume/other" 2>/dev/null
+    head -c 700M /dev/zero >>"$work/volume/other" 2>/dev/null
     status=$(code -XPUT "$(url 0)/large/$i?timeout=15s" --data-binary "@$work/large")
     [[ $status = 20? ]] || break
     grep -q event=disk_full "$work/node-0.log" && served_when_full=1
