@@ -112,7 +112,7 @@ tier_check_release() {
     step patroni counts env FAULTS=all bash tests/system/etcd/patroni.sh
     step kubernetes counts "${make[@]}" PARTS=run kubernetes
     step kubernetes-large counts "${make[@]}" PARTS=large kubernetes # needs 10 GB of memory
-    for piece in kill hang power disk restart; do
+    for piece in kill hang power disk full restart; do
         step "programs-$piece" counts "${make[@]}" ROWS= FAULTS="$piece-*" real-programs
     done
     step upgrade-at-work counts tests/deploy/kubernetes/upgrade.sh

@@ -1,9 +1,10 @@
-"""Three nodes of consens or etcd, each with a network namespace and a volume of its own, and the faults of the first.
+"""Three nodes of consens or etcd, each with a network namespace and a volume of its own, and their faults.
 
 It needs new network, mount and pid namespaces, whose end removes all that it has made.
 """
 import base64
 import contextlib
+import itertools
 import os
 import pathlib
 import re
@@ -25,7 +26,7 @@ HOSTS = VICTIM, SECOND, THIRD = "192.0.2.1", "192.0.2.2", "192.0.2.3"
 ETCD_PORT, CLIENT_PORT = 2379, 23000
 USER, PASSWORD = "app", "password"
 LOGIN_TTL_S = 20  # above Patroni's loop_wait, so that its own node keeps its login
-BALLAST_MB = 140  # more than the space that a node of either kind has allocated ahead
+BALLAST_MB = 140  # more than the log space that a node of either kind has allocated ahead
 RESTART_PAUSE_S = 5
 
 
@@ -51,7 +52,7 @@ class Cluster:
 
     ca = root_password = None
 
-    def __init__(self, server, logs):
+    def __init__(self, server, logs, small_hosts):
         self.server = server
         self.nodes = Nodes(logs, os.environ | {"CONSENS_LOG_SEGMENT": "40M"})
         run("""mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /dev/shm; ip link set lo up
@@ -59,7 +60,7 @@ class Cluster:
         for host in HOSTS:
             run(f"""ip netns add {host}; ip link add to{host} up master lan type veth peer eth0 netns {host}
                 ip -n {host} address add {host}/24 dev eth0; ip -n {host} link set eth0 up; ip -n {host} link set lo up
-                mkdir /run/{host}; mount -t tmpfs -o size={"400M" if host == VICTIM else "2G"},mode=700 tmpfs /run/{host}""")
+                mkdir /run/{host}; mount -t tmpfs -o size={"800M" if host in small_hosts else "2G"},mode=700 tmpfs /run/{host}""")
 
     def command_of(self, host):
         return [f"CONSENS_CLIENT=tcp://{host}:{CLIENT_PORT}", *self.server, "--name", host, "--data-dir", f"/run/{host}/data",
@@ -121,9 +122,9 @@ class Cluster:
         run(f"ip netns exec {VICTIM} nft 'add table ip off; add chain ip off out {{ type filter hook output priority 0; policy drop; }}'")
         self.kill()
 
-    def disk(self):
-        def keep_full():
-            with open(f"/run/{VICTIM}/other", "wb", buffering=0) as file:
+    def keep_full(self, host):
+        def fill():
+            with open(f"/run/{host}/other", "wb", buffering=0) as file:
                 while True:  # until the trial ends
                     try:
                         file.write(bytes(1 << 20))
@@ -131,12 +132,30 @@ class Cluster:
                         is_full.set()
                         time.sleep(0.05)
         is_full = threading.Event()
-        threading.Thread(target=keep_full, daemon=True).start()
+        threading.Thread(target=fill, daemon=True).start()
         wait_for("the volume is full", is_full.is_set)
-        for _ in range(BALLAST_MB):
-            self.insist(SECOND, "KV/Put", {1: b"ballast", 2: bytes(1 << 20)})
+
+    def put_ballast(self, keys):
+        for key in keys:
+            self.insist(SECOND, "KV/Put", {1: key, 2: bytes(1 << 20)})
             time.sleep(0.1)
+
+    def serves(self, host):
+        """An election may fail one read."""
+        with contextlib.suppress(TimeoutError):
+            return wait_for("a read", lambda: self.call(host, "KV/Range", {1: b"any"}), 3)
+
+    def disk(self):
+        self.keep_full(VICTIM)
+        keys = (b"ballast/%d" % i for i in range(2 * BALLAST_MB))
+        self.put_ballast(itertools.takewhile(lambda _: self.serves(VICTIM), keys))
         wait_for("the node runs out of space", lambda: re.search("(?i)disk_full|no space", self.nodes.log_of(VICTIM).read_text()))
+        assert not self.serves(VICTIM), "the data has not outgrown the space that the node owns"
+
+    def full(self):
+        for host in HOSTS:
+            self.keep_full(host)
+        self.put_ballast([b"ballast"] * BALLAST_MB)
 
     def restart(self):
         for host in HOSTS:

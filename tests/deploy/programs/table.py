@@ -15,7 +15,7 @@ from rows import ROWS
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-COLUMNS = [f"{fault}-{role}" for fault in ("kill", "hang", "power", "disk", "restart") for role in ("leader", "follower")]
+COLUMNS = [f"{fault}-{role}" for fault in ("kill", "hang", "power", "disk", "full", "restart") for role in ("leader", "follower")]
 TRIAL_S = 900
 NO_RESULT = ["no result"]
 INSTALLERS = {
@@ -42,8 +42,10 @@ def parse_options():
     parser.add_argument("--consens", type=os.path.abspath, default=str(ROOT / "build/consens"))
     parser.add_argument("--etcd", type=os.path.abspath, help="by default that of Debian 13")
     parser.add_argument("--logs", type=os.path.abspath, default=ROOT / "build/programs/logs")
-    parser.add_argument("--jobs", type=int, default=6, help="clusters that run at the same time")
-    return parser.parse_args()
+    parser.add_argument("--jobs", type=int, help="clusters that run at the same time: 6, or 3 with full volumes, which are in memory")
+    options = parser.parse_args()
+    options.jobs = options.jobs or (3 if any(column.startswith(("disk-", "full-")) for column in options.columns) else 6)
+    return options
 
 
 def install(command):
@@ -72,7 +74,8 @@ def run_trial(options, kind, column, names):
 def run_cells(options, column, names):
     """Returns {(row, column): (has passed, text)}."""
     ours = run_trial(options, "consens", column, names)
-    doubtful = [name for name in names if ours[name] not in ([], NO_RESULT) and not ROWS[name].is_ours]
+    has_rival = not column.startswith("full-")  # all of etcd's members would exit, which excuses nothing
+    doubtful = [name for name in names if has_rival and ours[name] not in ([], NO_RESULT) and not ROWS[name].is_ours]
     theirs = run_trial(options, "etcd", column, doubtful) if doubtful else {}
     cells = {}
     for name in names:

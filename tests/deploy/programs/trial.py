@@ -125,7 +125,7 @@ def main(logs, kind, server, column, *names):
     assert os.getpid() == 1, "run table.py, which makes the namespaces"
     logs, (fault, role) = pathlib.Path(logs), column.split("-")
     kinds = {"open": Cluster, "password": ClusterWithPasswords, "secret": ClusterWithSecret if kind == "consens" else ClusterWithPasswords}
-    cluster = kinds[ROWS[names[0]].access]([server, "etcd"] if kind == "consens" else [server], logs)
+    cluster = kinds[ROWS[names[0]].access]([server, "etcd"] if kind == "consens" else [server], logs, HOSTS if fault == "full" else [VICTIM])
     leader = VICTIM if role == "leader" else SECOND
     cluster.found()
     cluster.give_lead(leader)
