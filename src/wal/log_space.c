@@ -25,8 +25,9 @@ static const char *limit_error(const struct log_writer *log)
 
 void log_space_report(struct log_writer *log)
 {
-    const char *reason =
-        wal_has_space(log->wal) ? limit_error(log) : wal_space_error(log->wal);
+    // A shortage explains the log's failures too, and each change of the text is logged.
+    bool is_limited = wal_has_space(log->wal) || log->shortage[0] != '\0';
+    const char *reason = is_limited ? limit_error(log) : wal_space_error(log->wal);
     bool has_space = wal_has_space(log->wal) && reason[0] == '\0';
     if (has_space == log->reported_has_space &&
         strcmp(reason, log->reported_reason) == 0) {
