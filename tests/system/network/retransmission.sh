@@ -16,6 +16,12 @@ for end in sport dport; do
     until_true 5 is_short "$end = :13000"
     is "the timeout of peers is as short as the kernel allows ($end)" "$expected" $?
 done
+# The kernel refuses less than two ticks of its clock.
+python3 -c 'import socket; socket.socket().setsockopt(socket.IPPROTO_TCP, 45, 8000)' 2>/dev/null
+expected=$?
+is_shortest() { [ "$(timeouts_of 'dport = :13000' | head -n 1)" -lt 20 ]; }
+until_true 5 is_shortest
+is "and under 20 ms, if the kernel takes that" "$expected" $?
 exec {client}<>/dev/tcp/10.9.0.2/3000
 is "clients keep the default" 1 $(($(timeouts_of 'sport = :3000' | head -n 1) >= 200))
 exec {client}>&-
