@@ -108,6 +108,7 @@ tier_check_release() {
     step etcd-snapshots counts env ETCD_DIRECTORY=testing FAULTS=all bash tests/system/etcd/snapshots.sh
     step etcd-snapshots-large counts env KEYS=150000 VALUE_BYTES=7000 bash tests/system/etcd/snapshots.sh
     step etcd-snapshots-many counts env KEYS=10000000 VALUE_BYTES=16 bash tests/system/etcd/snapshots.sh
+    step backups-ext4 counts env FILE_SYSTEM=ext4 bash tests/system/backups/space.sh
     step backups-xfs counts env FILE_SYSTEM=xfs bash tests/system/backups/space.sh
     step patroni counts env FAULTS=all bash tests/system/etcd/patroni.sh
     step kubernetes counts "${make[@]}" PARTS=run kubernetes

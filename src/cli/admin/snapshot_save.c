@@ -12,6 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
@@ -23,16 +24,19 @@
 #include "client/request.h"
 #include "snapshot/file.h"
 
+#include <linux/magic.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 
 #define SPACE_ADVICE ". Enlarge the disk, or move the backups to another one"
 // A plain --keep deletes nothing before it has saved, so a lower count would make no room.
 #define PRUNE_ADVICE                                                                     \
     SPACE_ADVICE ". With --keep-days, you can also keep fewer of this cluster's: lower " \
-                 "it and --keep (BACKUP_KEEP in /etc/consens/backup.env)"
+                 "it and --keep (BACKUP_KEEP in /etc/consens/backup.env). "              \
+                 "Backups from before a restore stay until you delete them"
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
@@ -253,6 +257,16 @@ static uint64_t find_free_bytes(const struct save *save)
     return has_size ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
 }
 
+/* If root has used ext4's reserved blocks, usually a twentieth, deletions first refill those. */
+static uint64_t find_owed_bytes(const struct save *save)
+{
+    struct statfs disk;
+    bool may_owe = fstatfs(save->output.staging, &disk) == 0 &&
+                   disk.f_type == EXT4_SUPER_MAGIC && disk.f_bavail == 0;
+    return may_owe ? minus(disk.f_blocks / 19, disk.f_bfree) * (uint64_t)disk.f_frsize
+                   : 0;
+}
+
 static int write_part(struct save *save, struct cs_view part)
 {
     struct error error;
@@ -284,8 +298,8 @@ static bool make_space(const struct save *save, struct error *out_error)
     bool may_prune =
         save->series.keep_days > 0 || (save->series.keep_count > 0 && leaves_space);
     if (may_prune && bytes > 0 && free_bytes < needed_bytes) {
-        bool has_room =
-            series_prune(&save->series, save->head.cluster_id, needed_bytes - free_bytes);
+        bool has_room = series_prune(&save->series, save->head.cluster_id,
+                                     needed_bytes - free_bytes + find_owed_bytes(save));
         uint64_t deadline_ms = clock_now_ms() + (has_room ? FREEING_MS_MAX : 0);
         while ((free_bytes = find_free_bytes(save)) < needed_bytes &&
                clock_now_ms() < deadline_ms) {
@@ -510,6 +524,12 @@ static int save_to(struct save *save, const char *path)
     if ((series != NULL && !series_open(series, &error)) ||
         !output_open_backup(&save->output, series != NULL ? series->path : path,
                             &error)) {
+        struct statvfs disk;
+        bool is_full = series != NULL && fstatvfs(series->handle, &disk) == 0 &&
+                       disk.f_blocks > 0 && disk.f_bavail * disk.f_frsize < MIB;
+        error_add(&error, "%s",
+                  is_full ? ". Free a few MB there, so that a run can begin and make room"
+                          : "");
         return fail_output(&error);
     }
     const char *then = save->options.then;

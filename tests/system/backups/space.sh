@@ -105,6 +105,11 @@ is 'a run waits for another before it deletes' "0 $before" "$? $(count)"
 wait $!
 is 'and then goes on' 0 $?
 
+if [ "${FILE_SYSTEM:-}" = ext4 ]; then
+    fill new && cat /dev/zero >b/other 2>out
+    like "nothing is deleted that would only refill root's reserve" '^74 30 ' "$(run "$(url 0)" --leave-space)"
+fi
+
 fill old
 cat /dev/zero >b/other 2>out
 like 'a full volume gets advice without --leave-space too' '^74 30 .*Enlarge the disk' "$(run "$(url 0)")"
