@@ -49,9 +49,9 @@ done
 
 "$consens" snapshot restore native --data-dir waiting >/dev/null
 launch 3 waiting "$consens" etcd --initial-cluster "n3=$(url 5),absent=http://127.0.0.1:1"
-until_true 30 succeeds curl -f "${root[@]}" "$(url 3)/-/status"
-is 'a restored node that waits for its cluster has its status' 0 $?
-is '... but no keys' 503 "$(code "${root[@]}" "$(url 3)/private?consistency=local&timeout=200ms")"
+until_true 30 grep -qs 'waiting for the cluster to form' node-3.log
+is 'a restored node that waits for its cluster logs that' 0 $?
+is '... and serves no keys' 503 "$(code "${root[@]}" "$(url 3)/private?consistency=local&timeout=200ms")"
 kill_nine 3
 rm node-3.log
 
