@@ -51,7 +51,8 @@ static void measure_queue(struct peer_link *link, uint32_t sample_ms)
         link->shortest_ms = sample_ms;
     }
     uint64_t queued_ms = minus(smaller(sample_ms, link->sample_ms), link->shortest_ms);
-    link->queue_ms = (uint32_t)larger(queued_ms, (3 * link->queue_ms + queued_ms) / 4);
+    link->queue_ms =
+        (uint32_t)larger(queued_ms, (3 * (uint64_t)link->queue_ms + queued_ms) / 4);
     link->sample_ms = sample_ms;
 }
 
