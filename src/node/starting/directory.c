@@ -56,6 +56,11 @@ enum engine_exit directory_make_parent(const struct settings *settings,
         warn_default_directory(settings);
     }
     bool exists = is_parent && (mkdir(settings->data, 0700) == 0 || errno == EEXIST);
+    if (is_parent && !exists && (errno == ENOSPC || errno == EDQUOT)) {
+        (void)error_set(out_error, "the data directory %s cannot be created: %s",
+                        settings->data, files_strerror(errno).text);
+        return ENGINE_EXIT_DIRECTORY;
+    }
     if (exists) {
         owner_make_directory(settings->data, settings->data_directory);
     }
