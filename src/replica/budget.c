@@ -149,7 +149,9 @@ struct replica_budget budget_of(const struct budget_facts *facts)
     budget.wants_snapshot =
         is_log_long || facts->base_bytes > largest || facts->base_bytes / 2 > next;
     plan_reserve(facts, &budget);
-    budget.owned_log_bytes = budget.is_short ? 0 : larger(for_log, files);
+    // On a confined node, another program would take a released segment.
+    bool releases = budget.is_crowded || (budget.is_short && !budget.is_confined);
+    budget.owned_log_bytes = releases ? 0 : larger(for_log, files);
     return budget;
 }
 

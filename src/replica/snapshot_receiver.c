@@ -19,6 +19,8 @@ enum {
     TRIES_MAX = 1,     // the same, if the node has sent nothing yet
     DOUBLINGS_MAX = 5, // of the timeout for a silent source
     PAUSE_MS = 1000,   // after all nodes were asked
+    // After a file that did not fit. Each request keeps its source from compacting for 30 s (S1).
+    FULL_PAUSE_MS = 45 * 1000,
 };
 
 /*
@@ -218,6 +220,7 @@ void receiver_take_notice(struct replica *replica, const struct snapshot_notice 
         receiver->slot = 0;
         receiver->stage = RECEIVE_PAUSE;
         receiver->asked_ms = replica->now_ms;
+        receiver->full_until_ms = replica->now_ms + FULL_PAUSE_MS;
     }
 }
 
@@ -288,8 +291,10 @@ void receiver_tick(struct replica *replica)
         return;
     }
     uint64_t silent_ms = replica->now_ms - receiver->asked_ms;
+    bool is_full = replica->now_ms < receiver->full_until_ms &&
+                   !space_fits_snapshot(replica, receiver->file_bytes);
     if (receiver->stage == RECEIVE_NONE ||
-        (receiver->stage == RECEIVE_PAUSE && silent_ms >= PAUSE_MS)) {
+        (receiver->stage == RECEIVE_PAUSE && silent_ms >= PAUSE_MS && !is_full)) {
         ask_next(replica);
     } else if (receiver->stage == RECEIVE_ASKING) {
         repeat_or_leave(replica);

@@ -11,7 +11,8 @@
 enum {
     ASK_MS = 1000,
     ASK_TIGHT_MS = 100,
-    TIGHT_SEGMENTS = 4, // the log is this close to its limit
+    ASK_GROWTH_BYTES = 4 * 1024 * 1024, // of the state, so that the reserve keeps up (W9)
+    TIGHT_SEGMENTS = 4,                 // the log is this close to its limit
 };
 
 /* True if no snapshot can begin before the log has taken more records. */
@@ -38,7 +39,10 @@ static uint64_t find_waiting_bytes(const struct replica *replica)
     if (space->usage.log_count == 1 && bytes < space->usage.log_bytes + segment_bytes) {
         return space->usage.log_bytes + segment_bytes; // a single segment is never freed
     }
-    return bytes + (is_idle && has_nothing_to_save(replica) ? segment_bytes : 0);
+    // Only readers keep a durable snapshot from freeing space, and the reserve ends their hold.
+    bool takes_reserve =
+        is_idle ? has_nothing_to_save(replica) : saving->stage == SAVE_DURABLE;
+    return bytes + (takes_reserve ? segment_bytes : 0);
 }
 
 static void limit_log(struct replica *replica)
@@ -76,7 +80,8 @@ void space_flush(struct replica *replica)
 {
     struct space *space = &replica->space;
     if (replica->callbacks.order_snapshot != NULL && !space->is_asking &&
-        replica->now_ms >= space->ask_at_ms) {
+        (replica->now_ms >= space->ask_at_ms ||
+         kv_bytes(replica->kv) > space->asked_bytes + ASK_GROWTH_BYTES)) {
         const struct snapshot_order measure = {
             .kind = ORDER_MEASURE,
             .slot = replica->saving.base.slot,
@@ -85,6 +90,7 @@ void space_flush(struct replica *replica)
             .reserve_bytes_max = space->budget.reserve_bytes_max,
         };
         space->is_asking = true;
+        space->asked_bytes = kv_bytes(replica->kv);
         space->ask_at_ms = replica->now_ms + ASK_MS;
         replica->callbacks.order_snapshot(replica->callbacks.context, &measure);
     }
@@ -142,7 +148,7 @@ void space_take_notice(struct replica *replica, const struct snapshot_notice *no
     bool was_crowded = space->budget.is_crowded;
     uint64_t reserved_bytes = space->budget.reserve_bytes;
     space->budget = budget_of(&facts);
-    if (space->budget.reserve_bytes > reserved_bytes + reserved_bytes / 8) {
+    if (space->budget.reserve_bytes > reserved_bytes) {
         space->ask_at_ms = 0; // the next order reserves the space
     }
     space->has_fitted = space->has_fitted || !space->budget.is_crowded;
@@ -161,11 +167,23 @@ void space_note_compacted(struct replica *replica)
     replica->space.ask_at_ms = 0;
 }
 
+bool space_fits_snapshot(const struct replica *replica, uint64_t bytes)
+{
+    const struct space *space = &replica->space;
+    const struct snapshot_usage *usage = &space->usage;
+    return space->capacity_bytes == 0 ||
+           usage->log_bytes + usage->ready_bytes + usage->base_bytes + bytes <=
+               space->capacity_bytes;
+}
+
 bool space_ends_holds(const struct replica *replica)
 {
     const struct space *space = &replica->space;
     bool is_in_reserve = space->usage.log_bytes > space->budget.log_bytes_max;
-    return space->usage.log_count > 1 && space->usage.ready_bytes == 0 &&
+    bool has_next = space->usage.ready_bytes > 0 &&
+                    space->usage.log_bytes + replica->settings.segment_bytes <=
+                        space->budget.log_bytes_max;
+    return space->usage.log_count > 1 && !has_next &&
            (is_in_reserve || !replica->has_space);
 }
 

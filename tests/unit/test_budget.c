@@ -188,6 +188,17 @@ static void on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter(void **
     }
 }
 
+static void an_outgrown_node_keeps_its_segments(void **state)
+{
+    (void)state;
+    struct budget_facts facts = confined_node(5 * MIB, 64 * MIB);
+    for (; facts.state_bytes < 200 * MIB; facts.state_bytes += MIB / 4) {
+        const struct replica_budget budget = budget_of(&facts);
+        assert_true(budget.owned_log_bytes >= 192 * MIB ||
+                    budget.log_bytes_max >= 192 * MIB);
+    }
+}
+
 static void a_volume_that_the_node_has_filled_itself_does_not_confine_it(void **state)
 {
     (void)state;
@@ -207,6 +218,7 @@ int main(void)
         cmocka_unit_test(deletes_make_space_on_a_volume_without_a_free_byte),
         cmocka_unit_test(the_state_grows_only_as_far_as_fits_beside_a_larger_snapshot),
         cmocka_unit_test(a_roomy_volume_asks_for_no_snapshot),
+        cmocka_unit_test(an_outgrown_node_keeps_its_segments),
         cmocka_unit_test(on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter),
         cmocka_unit_test(a_volume_that_the_node_has_filled_itself_does_not_confine_it),
     };

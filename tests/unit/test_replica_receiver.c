@@ -116,6 +116,25 @@ static void a_node_asks_for_no_snapshot_that_is_older_than_its_state(void **stat
     assert_int_equal(fixture->ask.least, replica_applied(fixture->replica));
 }
 
+/* Each request makes its source keep its log for 30 s, so constant retries would fill all disks. */
+static void a_snapshot_that_does_not_fit_is_not_requested_every_second(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica *replica = fixture->replica;
+    replica->core->is_behind = true;
+    offer(fixture, 1);
+    replica->receiver.stage = RECEIVE_WRITING;
+    replica->receiver.file_bytes = 2000;
+    replica->space.capacity_bytes = 1000;
+    receiver_take_notice(replica, &(struct snapshot_notice){.kind = NOTICE_ABORTED});
+    replica->now_ms += 31000;
+    receiver_tick(replica);
+    assert_int_equal(replica->receiver.stage, RECEIVE_PAUSE);
+    replica->space.capacity_bytes = 2000;
+    receiver_tick(replica);
+    assert_int_equal(replica->receiver.stage, RECEIVE_ASKING);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -123,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_snapshot_is_not_taken_once_the_slots_have_come_another_way),
         TEST(a_node_asks_for_no_snapshot_that_is_older_than_its_state),
+        TEST(a_snapshot_that_does_not_fit_is_not_requested_every_second),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -205,14 +205,12 @@ static struct nodes *begin_saved(struct disk *disk)
     return nodes;
 }
 
-static void the_log_gets_its_reserve_only_for_a_snapshot_that_waits_for_it(void **state)
+static void the_log_gets_its_reserve_only_once_the_snapshot_is_durable(void **state)
 {
     (void)state;
     struct disk disk;
     struct nodes *nodes = begin_saved(&disk);
     struct replica *replica = nodes->node[0].replica;
-    flush(replica, &disk, space_flush);
-    assert_int_equal(disk.limit.waiting_bytes, disk.limit.bytes);
     replica->saving.head.slot = replica->view.durable + 1; // the others have decided it
     flush(replica, &disk, space_flush);
     assert_true(disk.limit.waiting_bytes >= disk.limit.bytes + SEGMENT_BYTES);
@@ -232,7 +230,30 @@ static void readers_keep_a_snapshot_only_while_the_log_has_space(void **state)
     replica->saving.backup_until_ms = UINT64_MAX;
     flush(replica, &disk, save);
     assert_int_equal(disk.cuts, 0);
+    replica->space.usage.ready_bytes = SEGMENT_BYTES; // the reserve
     replica_on_space(replica, "the log has used its share");
+    flush(replica, &disk, save);
+    assert_int_equal(disk.cuts, 1);
+    nodes_free(&nodes);
+}
+
+static void a_commit_takes_the_reserve_rather_than_wait_for_a_reader(void **state)
+{
+    (void)state;
+    struct disk disk;
+    struct nodes *nodes = begin_saved(&disk);
+    struct replica *replica = nodes->node[0].replica;
+    saves_hold(replica);
+    use_two_segments(&disk);
+    disk.usage.ready_bytes = SEGMENT_BYTES; // the reserve
+    answer(nodes, &disk, 180 * MEBIBYTE);
+    flush(replica, &disk, save);
+    assert_int_equal(disk.cuts, 0);
+    assert_int_equal(disk.limit.waiting_bytes, disk.limit.bytes + SEGMENT_BYTES);
+    disk.usage.log_count++;
+    disk.usage.log_bytes += SEGMENT_BYTES;
+    disk.usage.ready_bytes = 0;
+    answer(nodes, &disk, 180 * MEBIBYTE);
     flush(replica, &disk, save);
     assert_int_equal(disk.cuts, 1);
     nodes_free(&nodes);
@@ -326,8 +347,9 @@ int main(void)
         cmocka_unit_test(a_disk_that_others_have_filled_does_not_stop_the_cluster),
         cmocka_unit_test(a_nearly_full_disk_gets_its_snapshot_early),
         cmocka_unit_test(a_refusal_names_the_disk_and_the_limit_is_a_metric),
-        cmocka_unit_test(the_log_gets_its_reserve_only_for_a_snapshot_that_waits_for_it),
+        cmocka_unit_test(the_log_gets_its_reserve_only_once_the_snapshot_is_durable),
         cmocka_unit_test(readers_keep_a_snapshot_only_while_the_log_has_space),
+        cmocka_unit_test(a_commit_takes_the_reserve_rather_than_wait_for_a_reader),
         cmocka_unit_test(a_log_that_elections_have_filled_gets_a_slot_to_save),
         cmocka_unit_test(without_a_snapshot_the_last_segment_takes_only_deletes),
         cmocka_unit_test(idempotency_keys_take_the_state_only_a_little_past_its_limit),

@@ -58,6 +58,9 @@ start_on "$dead"
 until_true 60 same_digests
 is "that node restarts with a peer's snapshot" "0 3" "$? $(grep -c event=recovered "$work/node-$dead.log")"
 
+# The peer that has sent its snapshot holds it for 30 s, but not against the writes.
+is "they go on at once" ok "$(work 100 "${ports[@]}")"
+
 for i in 0 1 2; do stop "$i"; done
 start_three
 is "they go on after all have stopped" ok "$(work 100 "${ports[@]}")"
@@ -94,7 +97,7 @@ for i in 0 2; do stop "$i" && rm "$work/volume-$i/other"; done
 
 # ---- one full volume of three
 start_three
-has_quota() { (($(field "$1" bytes_max) > 100000000)); }
+has_quota() { [ "$(field "$1" bytes_max)" -gt 100000000 ] 2>/dev/null; }
 for i in 0 1 2; do until_true 20 has_quota "$i"; done
 is "a minority of full volumes does not cap the data" 201 "$(grow 0 80)"
 until_true 20 has_logged 1 event=disk_full
