@@ -83,6 +83,9 @@ until_true 20 has_tail 0 && until_true 20 has_tail 2
 is "a smaller snapshot has zeros after it" 0 $?
 kill_nine 10
 kill_nine 12
+for i in 0 2; do # btrfs frees no part of an extent, so a stop cannot cut the zeros off without free space
+    [ "${systems[i]}" != btrfs ] || { rm "$work/volume-$i/other" && sync -f "$work/volume-$i"; }
+done
 stop 0
 kill_nine 2
 start_on 2 # the manual's step after a crash
@@ -93,7 +96,7 @@ for i in 0 2; do consens=$old start_on "$i"; done
 until_true 30 is_ready 0
 is "0.9.0 opens the directories after a stop" 200 "$(code "$(url 0)/new")"
 is "... and finds no damage" "" "$(grep -hE 'damaged|was written with' "$work"/node-[02].log)"
-for i in 0 2; do stop "$i" && rm "$work/volume-$i/other"; done
+for i in 0 2; do stop "$i" && rm -f "$work/volume-$i/other"; done
 
 # ---- one full volume of three
 start_three
