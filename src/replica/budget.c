@@ -74,6 +74,10 @@ static uint64_t find_snapshot_max(const struct budget_facts *facts)
 static uint64_t find_reserve_bytes(const struct budget_facts *facts)
 {
     uint64_t state = facts->state_bytes + facts->state_bytes / GROWTH_PART + GROWTH_BYTES;
+    // Operators size a per-user quota, which the node cannot see, by the memory limit (S1).
+    if (facts->memory_bytes > 0 && state > facts->memory_bytes) {
+        state = larger(facts->memory_bytes, facts->state_bytes);
+    }
     return (file_bytes_of(state + UNREFUSED_BYTES) / RESERVE_STEP_BYTES + 1) *
            RESERVE_STEP_BYTES;
 }

@@ -22,6 +22,7 @@ struct budget_facts {
     uint64_t snapshot_file_bytes; // the space of all snapshots and spares
     uint64_t other_bytes;         // of other files on the volume
     uint64_t state_bytes;         // kv_bytes()
+    uint64_t memory_bytes;        // the state's limit in memory; 0: none
     uint64_t session_count;
     uint64_t deletion_bytes; // kv_deletion_bytes()
     bool is_starting;        // segments were prepared before the budget was known

@@ -140,6 +140,7 @@ void space_take_notice(struct replica *replica, const struct snapshot_notice *no
         .base_file_bytes = space->usage.base_bytes,
         .snapshot_file_bytes = space->usage.snapshot_bytes,
         .other_bytes = space->usage.other_bytes,
+        .memory_bytes = replica->settings.state_bytes_max,
         .state_bytes = kv_bytes(replica->kv),
         .session_count = kv_session_count(replica->kv),
         .deletion_bytes = kv_deletion_bytes(replica->kv),

@@ -188,6 +188,19 @@ static void on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter(void **
     }
 }
 
+static void what_a_node_owns_fits_the_per_user_quota_of_the_manual(void **state)
+{
+    (void)state;
+    for (uint64_t limit = MIB; limit < MIB * MIB; limit *= 2) {
+        struct budget_facts facts = empty_node(100 * MIB * MIB, 64 * MIB);
+        facts.state_bytes = facts.memory_bytes = limit;
+        const struct replica_budget budget = budget_of(&facts);
+        assert_true(budget.reserve_bytes >= budget.snapshot_bytes);
+        assert_true(2 * budget.reserve_bytes + (1 + budget.ready_count) * 64 * MIB <=
+                    3 * limit + 350000000);
+    }
+}
+
 static void an_outgrown_node_keeps_its_segments(void **state)
 {
     (void)state;
@@ -218,6 +231,7 @@ int main(void)
         cmocka_unit_test(deletes_make_space_on_a_volume_without_a_free_byte),
         cmocka_unit_test(the_state_grows_only_as_far_as_fits_beside_a_larger_snapshot),
         cmocka_unit_test(a_roomy_volume_asks_for_no_snapshot),
+        cmocka_unit_test(what_a_node_owns_fits_the_per_user_quota_of_the_manual),
         cmocka_unit_test(an_outgrown_node_keeps_its_segments),
         cmocka_unit_test(on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter),
         cmocka_unit_test(a_volume_that_the_node_has_filled_itself_does_not_confine_it),
