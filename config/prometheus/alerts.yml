@@ -176,7 +176,7 @@ groups:
             The node will soon stop serving, because its volume is too small or filled by other files. Enlarge the
             volume or delete those files, but never files of the data directory.
 
-      # The next snapshot needs about the size of the data, and the log two more segments of 64 MiB.
+      # With less, a node must overwrite its own files, and the data can grow only by a quarter.
       - alert: ConsensDiskNearlyFull
         expr: consens_disk_free_bytes < consens_state_bytes + 128 * 1024 * 1024
         for: 10m
