@@ -19,9 +19,10 @@ enum {
     UNREFUSED_BYTES = LIMIT_SESSIONS * SESSION_BYTES + LIMIT_DELETIONS_BYTES +
                       2 * REPLICA_ANSWERS_BYTES,
     SMALL_STATE_BYTES = 4 * MEBIBYTE, // the limit if the volume is too small for that
-    GROWTH_PART = 4,                  // the reserve lets the state grow by this part ...
-    GROWTH_BYTES =
-        16 * MEBIBYTE, // ... and by this, because overwrites in flight count as growth
+    // The reserve lets the state grow by a part and a fixed size. Overwrites in flight count as
+    // growth, so the fixed size is that of several large values.
+    GROWTH_PART = 4,
+    GROWTH_BYTES = 16 * MEBIBYTE,
     RESERVE_STEP_BYTES = 4 * MEBIBYTE,
     OTHERS_PART = 10,      // of the capacity: less may be the file system's own data
     STEP_BYTES = MEBIBYTE, // the limit is rounded to this, to keep reports rare

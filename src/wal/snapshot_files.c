@@ -2,7 +2,6 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "wal/spares.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -60,42 +59,4 @@ bool snapshot_parse_history_name(const char *name, cs_slot *out_slot)
     *out_slot = parse_slot(name + strlen(HISTORY_PREFIX));
     snapshot_history_name(expected, *out_slot);
     return *out_slot > 0 && strcmp(name, expected) == 0;
-}
-
-struct leftover {
-    cs_slot kept_slot;
-    bool keeps_spares;
-    char name[FILES_NAME_BYTES]; // "": none is found yet
-};
-
-static void note_leftover(void *context, const char *name)
-{
-    struct leftover *leftover = context;
-    enum snapshot_kind kind = SNAPSHOT_FINISHED;
-    cs_slot slot = 0;
-    if (snapshot_parse_name(name, &kind, &slot) &&
-        (kind == SNAPSHOT_FINISHED ? slot != leftover->kept_slot
-                                   : !leftover->keeps_spares || !spares_has_slot(slot))) {
-        snapshot_name(leftover->name, kind, slot);
-    }
-}
-
-int snapshot_remove_others(const struct files *files, cs_slot kept_slot)
-{
-    // One at a time: the directory must not change while it is listed.
-    for (bool has_removed = false;; has_removed = true) {
-        struct leftover leftover = {.kept_slot = kept_slot,
-                                    .keeps_spares = files->reserve != NULL};
-        const struct files_listing listing = {note_leftover, &leftover};
-        int error = -files->list(files->context, &listing);
-        if (error == 0 && leftover.name[0] == '\0') {
-            return has_removed ? -files->sync_directory(files->context) : 0;
-        }
-        if (error == 0 && !spares_keep(files, leftover.name)) {
-            error = -files->remove_file(files->context, leftover.name);
-        }
-        if (error != 0) {
-            return error;
-        }
-    }
 }

@@ -1,6 +1,6 @@
 /*
- * snapshot_files.h - the names of the snapshots in the data directory, and their cleanup at
- * startup. src/snapshot writes and reads them.
+ * snapshot_files.h - the names of the snapshots in the data directory. src/snapshot writes and
+ * reads them, and old_files.c removes them.
  *
  *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being
  *                        removed; or a spare (spares.h)
@@ -32,11 +32,5 @@ bool snapshot_parse_name(const char *name,
 void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot);
 /* False: this is not the name of a saved history. */
 bool snapshot_parse_history_name(const char *name, cs_slot *out_slot);
-
-/*
- * Removes all snapshots except the finished one of `kept_slot` (0: keep none), or makes them
- * spares. That is durable on return. Returns 0 or an errno.
- */
-int snapshot_remove_others(const struct files *files, cs_slot kept_slot);
 
 #endif

@@ -281,6 +281,12 @@ enum wal_status wal_reuse_segment(const struct files *files,
 /* wal_shrink_old_files() and wal_note_removed() in one, for an owner without a helper. */
 void wal_remove_old_file(struct wal *wal, uint64_t step_bytes);
 
+/*
+ * Removes all snapshots except the finished one of `kept_slot` (0: keep none), or makes them
+ * spares. That is durable on return. Returns 0 or an errno.
+ */
+int snapshot_remove_others(const struct files *files, cs_slot kept_slot);
+
 /* The size of the segments in use, and of the snapshot that the log begins with (0: unknown). */
 uint64_t wal_segment_bytes(const struct wal *wal);
 uint64_t wal_snapshot_bytes(const struct wal *wal);
