@@ -108,19 +108,23 @@ static void await_answers(struct slow_links *self)
     }
 }
 
+static void maybe_slow_down(struct slow_links *self, uint32_t from, uint32_t to)
+{
+    uint64_t crossing_ms =
+        random_between(&self->random, CROSSING_MIN_MS, CROSSING_MAX_MS);
+    if (from != to && random_permille(&self->random, 700)) {
+        TRACE(self->world, NULL, "a value takes %u ms from n%u to n%u",
+              (unsigned)crossing_ms, from, to);
+        self->connections.directions[from][to].bytes_per_s =
+            (uint64_t)VALUE_BYTES * 1000 / crossing_ms;
+    }
+}
+
 static void slow_down(struct slow_links *self)
 {
     for (uint32_t from = 0; from < self->machines.count; from++) {
         for (uint32_t to = 0; to < self->machines.count; to++) {
-            uint64_t crossing_ms =
-                random_between(&self->random, CROSSING_MIN_MS, CROSSING_MAX_MS);
-            if (from == to || !random_permille(&self->random, 700)) {
-                continue;
-            }
-            TRACE(self->world, NULL, "a value takes %u ms from n%u to n%u",
-                  (unsigned)crossing_ms, from, to);
-            self->connections.directions[from][to].bytes_per_s =
-                (uint64_t)VALUE_BYTES * 1000 / crossing_ms;
+            maybe_slow_down(self, from, to);
         }
     }
 }
