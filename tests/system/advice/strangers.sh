@@ -4,6 +4,12 @@
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 
+# A founder that moves before it has stated its address is not found (Z9). src/wire/card.c has the format.
+has_cards() {
+    /usr/bin/python3 -c 'import itertools, msgpack, sys
+cards = itertools.islice(msgpack.Unpacker(sys.stdin.buffer), 2, 9, 3)
+sys.exit(sum(card[7] > 0 for card in cards) != 3)' <"$(directory "$1")/members"
+} 2>/dev/null
 is_calm() { [[ $(field "$1" warnings) != *'another cluster'* ]]; }
 exchange_ports() { local port=${ports[$1]} && ports[$1]=${ports[$2]} && ports[$2]=$port; }
 name_strangers() { for i in 3 4 5; do names[i]=$1$((i - 3)) configs[i]=other.cfg roots[i]=other; done; }
@@ -13,6 +19,7 @@ meet() { # PREFIX of the strangers' names, WORDS
     name_strangers "$1"
     acknowledged=()
     cluster 3 4 5
+    await has_cards 3 && await has_cards 4
     end 2 5
     ports[5]=${ports[2]}
     ports[2]=$(/usr/bin/python3 -S "$here/ports.py" $$ 1)
