@@ -20,7 +20,10 @@
 
 enum {
     MARGIN_BYTES = 1024 * 1024, // exceeds the metadata among a file's blocks
-    TRIAL_MS = 2, // a program that waits for free space has taken it by then
+    TRIAL_BYTES = 128 * 1024,
+    TRIAL_MS =
+        500, // a program that waits for free space has taken it by then, even under load
+    ROOMY_BYTES = 256 * 1024 * 1024, // with more free space, no program is waiting for it
     BALLAST_BYTES = 8 * 1024 * 1024,
     BALLAST_STEP_BYTES = 128 * 1024, // a rename needs about 600 KiB
 };
@@ -103,21 +106,18 @@ static int cut(int handle, uint64_t bytes)
 
 /*
  * No call shortens a file without freeing its space, so the space is reserved again at once. On a
- * full volume, a trial with a small part first shows whether it stays free for this user.
+ * nearly full volume, a trial with a small part first shows whether it stays free for this user.
  */
 int volume_trim(void *context, int handle, uint64_t bytes)
 {
     (void)context;
     uint64_t owned_bytes = find_owned_bytes(handle);
-    if (owned_bytes > bytes + MARGIN_BYTES && volume_free_bytes(handle) < MARGIN_BYTES) {
+    if (owned_bytes > bytes + MARGIN_BYTES && volume_free_bytes(handle) < ROOMY_BYTES) {
         int result = cut(handle, owned_bytes);
-        result = result != 0 ? result : cut(handle, owned_bytes - MARGIN_BYTES);
+        result = result != 0 ? result : cut(handle, owned_bytes - TRIAL_BYTES);
         (void)poll(NULL, 0, TRIAL_MS);
-        if (result == 0) {
-            result = reserve_range(handle, owned_bytes - MARGIN_BYTES, MARGIN_BYTES / 2);
-        }
-        if (result != 0) {
-            return result;
+        if (result != 0 || volume_free_bytes(handle) < TRIAL_BYTES - TRIAL_BYTES / 4) {
+            return result != 0 ? result : -ENOSPC;
         }
     }
     if (TEMP_FAILURE_RETRY(ftruncate(handle, (off_t)bytes)) != 0) {
