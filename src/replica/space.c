@@ -11,6 +11,7 @@
 enum {
     ASK_MS = 1000,
     ASK_TIGHT_MS = 100,
+    CONFIRM_MS = 200,
     ASK_GROWTH_BYTES = 4 * 1024 * 1024, // of the state, so that the reserve keeps up (W9)
     TIGHT_SEGMENTS = 4,                 // the log is this close to its limit
 };
@@ -101,15 +102,23 @@ void space_flush(struct replica *replica)
 
 /*
  * A measurement comes out too low if a file grows or is removed meanwhile. So a lower capacity
- * counts only when the next measurement confirms it.
+ * counts only when a later measurement confirms it. One that follows at once could meet the same
+ * removal, whose space the volume shows as another program's.
  */
-static void note_usage(struct space *space, const struct snapshot_notice *notice)
+static void
+note_usage(struct space *space, const struct snapshot_notice *notice, uint64_t now_ms)
 {
-    const struct snapshot_usage *usage = &notice->usage;
-    uint64_t bytes = notice->bytes + snapshot_usage_sum(usage);
-    space->capacity_bytes = bytes > space->measured_bytes ? bytes : space->measured_bytes;
-    space->measured_bytes = bytes;
-    space->usage = *usage;
+    uint64_t bytes = notice->bytes + snapshot_usage_sum(&notice->usage);
+    if (now_ms >= space->confirm_at_ms) {
+        space->capacity_bytes = space->measured_bytes;
+        space->measured_bytes = 0;
+        space->confirm_at_ms = now_ms + CONFIRM_MS;
+    }
+    space->measured_bytes = larger(space->measured_bytes, bytes);
+    space->capacity_bytes = larger(space->capacity_bytes, bytes);
+    space->usage = notice->usage;
+    space->usage.other_bytes =
+        minus(notice->usage.other_bytes, space->capacity_bytes - bytes);
 }
 
 static bool is_tight(const struct replica *replica)
@@ -129,7 +138,7 @@ void space_take_notice(struct replica *replica, const struct snapshot_notice *no
     if (notice->bytes == UINT64_MAX) {
         return; // not known
     }
-    note_usage(space, notice);
+    note_usage(space, notice, replica->now_ms);
     const struct budget_facts facts = {
         .capacity_bytes = space->capacity_bytes,
         .segment_bytes = replica->settings.segment_bytes,

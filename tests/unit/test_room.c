@@ -259,6 +259,23 @@ static void a_commit_takes_the_reserve_rather_than_wait_for_a_reader(void **stat
     nodes_free(&nodes);
 }
 
+static void measurements_during_one_removal_do_not_confirm_each_other(void **state)
+{
+    (void)state;
+    struct disk disk;
+    struct nodes *nodes = begin(&disk);
+    struct replica *replica = nodes->node[0].replica;
+    answer(nodes, &disk, 260 * MEBIBYTE);
+    uint64_t limit = limit_of(replica);
+    disk.usage.other_bytes = 260 * MEBIBYTE;
+    answer(nodes, &disk, 0);
+    const struct snapshot_notice again = {.kind = NOTICE_SPACE, .usage = disk.usage};
+    replica_on_snapshot(replica, &again, nodes->now_ms);
+    assert_int_equal(limit_of(replica), limit);
+    assert_int_equal(replica->space.usage.other_bytes, 0);
+    nodes_free(&nodes);
+}
+
 static void a_log_that_elections_have_filled_gets_a_slot_to_save(void **state)
 {
     (void)state;
@@ -350,6 +367,7 @@ int main(void)
         cmocka_unit_test(the_log_gets_its_reserve_only_once_the_snapshot_is_durable),
         cmocka_unit_test(readers_keep_a_snapshot_only_while_the_log_has_space),
         cmocka_unit_test(a_commit_takes_the_reserve_rather_than_wait_for_a_reader),
+        cmocka_unit_test(measurements_during_one_removal_do_not_confirm_each_other),
         cmocka_unit_test(a_log_that_elections_have_filled_gets_a_slot_to_save),
         cmocka_unit_test(without_a_snapshot_the_last_segment_takes_only_deletes),
         cmocka_unit_test(idempotency_keys_take_the_state_only_a_little_past_its_limit),
