@@ -89,7 +89,8 @@ bool series_open(struct series *series, struct error *out_error)
     // Two runs must not delete each other's backup, nor count on the same free space. Some network
     // file systems have no such lock.
     (void)flock(series->handle, LOCK_EX);
-    int count = scandir(series->directory, &entries, NULL, NULL); // fails if open() did
+    // It fails if open() did.
+    int count = scandir(series->directory, &entries, NULL, alphasort);
     if (count < 0) {
         return fail(series, errno, out_error);
     }
