@@ -282,12 +282,17 @@ struct paxos_accept {
     uint64_t read_round;
 };
 
-struct paxos_accepted {
+struct paxos_accepted { // from a follower, or as the leader's vote (A12)
     uint64_t stream;
     cs_slot durable;
-    uint64_t read_round;
-    cs_slot decided; // as known to the follower; the leader resends its own if higher
+    uint64_t read_round; // in a vote: the counter of the READ that it answers, or 0 (R9)
+    cs_slot decided;     // as known to the follower; the leader resends its own if higher
 };
+
+// READ's `slot` is 0, or confirms the ballot (R7). Release 0.9.0 does so with 1.
+enum {
+    PAXOS_READ_CONFIRMS_VOTES = 2
+}; // ... and its sender takes a vote as the reply (R9)
 
 struct paxos_read {   // READ and READ_REPLY
     uint64_t boot;    // of the requester

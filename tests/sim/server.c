@@ -4,6 +4,7 @@
 #include "sim/machines.h"
 
 enum { SEGMENT_BYTES = 4 * 1024 * 1024 }; // half of it holds the whole log of a seed
+enum { EAGER_TRIP_MS = 1000 };            // longer than the syncs of every fit disk
 
 void server_set_core(struct paxos_settings *core)
 {
@@ -16,6 +17,13 @@ void server_set_core(struct paxos_settings *core)
     core->ring_bytes = LIMIT_RING_BYTES;
     core->message_entries = LIMIT_MESSAGE_ENTRIES;
     core->message_bytes = LIMIT_MESSAGE_BYTES;
+}
+
+uint32_t server_draw_vote_trip_ms(uint64_t seed)
+{
+    struct random random;
+    random_init(&random, seed, 61);
+    return random_permille(&random, 500) ? EAGER_TRIP_MS : 0;
 }
 
 void machines_make_servers(struct machines *machines)
@@ -41,6 +49,8 @@ void machines_adjust_settings(const struct machines *machines,
 {
     if (machines->are_servers) {
         size_server(settings);
+    } else {
+        settings->core.vote_trip_ms = server_draw_vote_trip_ms(machines->world->seed);
     }
     if (machines->ring_bytes != 0) {
         settings->core.ring_bytes = machines->ring_bytes;

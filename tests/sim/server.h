@@ -19,5 +19,7 @@ enum {
 };
 
 void server_set_core(struct paxos_settings *core);
+/* 0, as in a server. In half of the seeds a leader sends votes (A12) on short links too. */
+uint32_t server_draw_vote_trip_ms(uint64_t seed);
 
 #endif

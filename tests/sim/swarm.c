@@ -100,6 +100,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
     }
     draw_upgrade(swarm, seed, options);
     draw_server(swarm, seed);
+    swarm->core.vote_trip_ms = server_draw_vote_trip_ms(seed);
     if (options->heartbeat_ms != 0) {
         paxos_set_timers(&swarm->core, options->heartbeat_ms);
         swarm->is_timed = false; // this world's bounds are those of the default

@@ -371,7 +371,8 @@ static void a_follower_confirms_only_a_ballot_that_it_has_accepted(void **state)
     struct paxos_rig rig;
     paxos_rig_make_follower(&rig, 2);
     (void)read_here(&rig);
-    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.slot, 1);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.slot,
+                     PAXOS_READ_CONFIRMS_VOTES);
     struct paxos_message prepare = paxos_rig_prepare(&rig, paxos_rig_ballot(9, 2));
     paxos_rig_receive(&rig, &prepare);
     assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 2)->read.slot, 0);
