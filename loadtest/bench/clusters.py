@@ -77,6 +77,7 @@ class Cluster:
     """Runs inside a `with` block. Nodes are named by their index."""
     snapshot_metric = ""
     log = OUT / "servers.log"
+    home = OUT  # of the data
 
     def __init__(self, size: int = 3, **settings: str) -> None:
         self.settings = settings  # environment variables of the nodes
@@ -90,8 +91,9 @@ class Cluster:
 
     def __enter__(self: "C") -> "C":
         with contextlib.ExitStack() as stack:
-            stack.callback(os.sync)  # or the next cluster would wait for the deletions
-            self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=OUT)))
+            if self.home == OUT:
+                stack.callback(os.sync)  # or the next cluster would wait for the deletions
+            self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=self.home)))
             stack.callback(lambda: [self.kill(node) for node in list(self.processes)])
             self.cleanup = stack
             self.prepare()

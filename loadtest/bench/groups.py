@@ -19,9 +19,10 @@ from clusters import ETCD, OUT, C, Cluster, Consens, Etcd, Failure, Redis, Secur
 from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
 from history import SETTINGS as LONG_HISTORY, fill, measure_restart
-from links import ROUND_TRIP_US, Distant, Traffic, calibrate_delay_us, measure_round_trip_us
+from links import ROUND_TRIP_US, Distant, Traffic, calibrate_delay_us, measure_relay_us, measure_round_trip_us
 from load import BUILD, Outcome, Workload, find_warmup_s, generate, preload, write_keys
 from members import Changing, CheckedLoad, probe_disk
+from mixed import GRID, LONG_TRIP_MS, SETTLE_S, Cell, MixedPlan
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
 from turns import Tally, order, pair_ratios, take_turns
@@ -29,8 +30,10 @@ from waits import ON_SLOW_DISKS, ON_SLOW_LINKS, SYNC_MS, SYNC_REPEATS, TRIP_MS, 
 
 OURS, BASE = "consens", "earlier"
 TWIN = "same build"  # a second cluster of OURS: any difference between them is noise
+NOISE = "noise"  # the head of a column of ratios to TWIN
 LIMIT = "limit"  # raw/limit.c
 STORES = (OURS, "etcd", BASE)
+BUILDS = (OURS, BASE, TWIN)
 PLACES = {"leader": "at the leader", "follower": "at a follower"}
 IDLE_AFTER_S, IDLE_S = 3, 5  # heartbeats slow down first; etcd probes its peers every 5 s
 NEIGHBOR_SECONDS = 8  # of a heavy load, at most
@@ -67,7 +70,8 @@ class Bench:
     stall_seconds: float
     scale_mb: int
     gray: Plan
-    builds: dict[str, Path]  # of OURS and BASE
+    mixed: MixedPlan
+    builds: dict[str, Path]  # of BUILDS
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)  # runs that a published table would need
@@ -91,6 +95,9 @@ class Bench:
     def add(self, row: str, system: str, **figures: float) -> None:
         for name, value in figures.items():
             self.samples.setdefault(f"{row}.{name}", {}).setdefault(system, []).append(round(value, 3))
+
+    def find_ratios(self, figure: str, other: str) -> list[float]:
+        return pair_ratios(self.samples[figure][OURS], self.samples[figure][other])
 
     def require(self, condition: object, problem: str) -> None:
         if not condition:
@@ -366,6 +373,48 @@ def syncs(bench: Bench) -> None:
             bench.record("syncs", system, figures)
 
 
+def measure_cell(bench: Bench, cell: Cell, clusters: Mapping[str, Cluster]) -> None:
+    """All turns of a round have the same seed, and so the same sequence of gets and puts."""
+    def load(system: str, seconds: float, seed: int) -> Figures:
+        return cell.measure(clusters[system], bench.mixed.rate, seconds, seed)
+
+    def load_all(seconds: float, seed: int) -> dict[str, Figures]:
+        systems = order(BUILDS, seed)
+        with ThreadPoolExecutor() as pool:
+            return dict(zip(systems, pool.map(lambda system: load(system, seconds, seed), systems)))
+
+    load_all(SETTLE_S, 0)
+    for cluster in clusters.values():
+        cluster.await_leader()
+    turns = itertools.count()
+    if cell.trip_ms >= LONG_TRIP_MS:
+        rounds = [each["all"] for each in take_turns(
+            ["all"], lambda _: load_all(2 * bench.turn_seconds, 1 + next(turns)), bench.rounds, bench.tally)]
+    else:
+        rounds = take_turns(BUILDS, lambda system: load(system, bench.turn_seconds, 1 + next(turns) // len(BUILDS)),
+                            bench.rounds, bench.tally)
+    for results in rounds:
+        for system, figures in results.items():
+            bench.record(cell.row, system, figures)
+
+
+def mixed(bench: Bench) -> None:
+    def describe(figure: str) -> str:
+        ours, theirs = (median(bench.samples[f"{cell.row}.{figure}"][system]) for system in (OURS, BASE))
+        return f"{ours:.2f} / {theirs:.2f}"
+
+    relay_us = measure_relay_us()
+    for cell in bench.mixed.cells:
+        with running(BUILDS, lambda system: cell.make_cluster(bench.builds[system], relay_us)) as clusters:
+            measure_cell(bench, cell, clusters)
+        ratio, twins = (median(bench.find_ratios(f"{cell.row}.mean_ms", other)) for other in (BASE, TWIN))
+        bench.add(cell.link, cell.disk, mixed=round(ratio, 2))
+        bench.add(cell.link, NOISE, mixed=round(twins, 2))
+        print(f"  {cell}: {ratio:.2f} (noise {twins:.2f}); {OURS} / {BASE}: gets {describe('get_ms')} ms, "
+              f"puts {describe('put_ms')} ms, {describe('cores')} cores", file=sys.stderr)
+    bench.missing += [str(cell) for cell in GRID if cell not in bench.mixed.cells]
+
+
 def idle(bench: Bench) -> None:
     """Traffic does not depend on the machine's speed, so all stores are observed at once."""
     def observe(row: str) -> None:
@@ -602,5 +651,5 @@ def stalls(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    noise, lone, followers, zones, trips, syncs, idle, puts, requests, library, watches, large, million, failover,
-    members, secure, etcd, tls, threads, scale, cost, history, overload, neighbors, gray, stalls)}
+    noise, lone, followers, zones, trips, syncs, mixed, idle, puts, requests, library, watches, large, million,
+    failover, members, secure, etcd, tls, threads, scale, cost, history, overload, neighbors, gray, stalls)}

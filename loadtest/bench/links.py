@@ -41,10 +41,13 @@ def measure_round_trip_us(delay_us: int, pings: int = PINGS) -> float:
     return median(times) * 1e6
 
 
-def calibrate_delay_us() -> int:
+def measure_relay_us() -> float:
     """The relay's own wake-ups are part of the round trip, so it must wait less than half of it."""
-    excess_us = measure_round_trip_us(ROUND_TRIP_US // 2) - ROUND_TRIP_US
-    return max(0, round((ROUND_TRIP_US - excess_us) / 2))
+    return measure_round_trip_us(ROUND_TRIP_US // 2) - ROUND_TRIP_US
+
+
+def calibrate_delay_us() -> int:
+    return max(0, round((ROUND_TRIP_US - measure_relay_us()) / 2))
 
 
 class Distant(Etcd):

@@ -1,4 +1,4 @@
-"""One run of the load generator on one node, and its cost in the servers."""
+"""One run of the load generator on a cluster, and its cost in the servers."""
 import functools
 import json
 import time
@@ -25,6 +25,7 @@ class Workload:
     watchers: int = 0
     prefix: str = "bench-"
     is_at_follower: bool = False
+    is_spread: bool = False  # over all nodes
 
 
 @dataclass
@@ -46,7 +47,8 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
                 sum(map(cluster.written_bytes, cluster.nodes)))
 
     connections = min(workload.connections, workload.clients + workload.watchers) if workload.protocol == "grpc" else 1
-    endpoint = cluster.endpoint(workload.protocol, cluster.nodes[cluster.leader - workload.is_at_follower])
+    steps = cluster.nodes if workload.is_spread else [workload.is_at_follower]  # from the leader
+    endpoint = ",".join(cluster.endpoint(workload.protocol, cluster.nodes[cluster.leader - step]) for step in steps)
     old_ballot, old_cpu, old_threads, old_written = read_counters()
     output = run(
         BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", seed, "--protocol", workload.protocol,

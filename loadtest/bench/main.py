@@ -28,8 +28,9 @@ import tables
 from clusters import ETCD, HTTP_URLS_FLAG, OUT, ROOT, Failure, run
 from gray import Plan
 from gray_faults import FAULTS
-from groups import BASE, GROUPS, OURS, Bench
+from groups import BASE, GROUPS, OURS, TWIN, Bench
 from load import BUILD
+from mixed import RATE, SYNCS_MS, TRIPS_MS, Cell, MixedPlan
 from turns import Tally
 from waits import REPEATS, SYNC_REPEATS
 
@@ -55,6 +56,19 @@ def read_names(name: str, known: Collection[str], default: Collection[str] = ())
     if not set(names) <= set(known):
         sys.exit(f"bench: {name}={','.join(names)}: expected some of {','.join(known)}")
     return list(dict.fromkeys(names))
+
+
+def read_times_ms(name: str, default: Collection[float]) -> list[float]:
+    text = os.environ.get(name) or ",".join(map(str, default))
+    if not all(re.fullmatch(r"\d{1,3}(\.\d+)?", each) for each in text.split(",")):
+        sys.exit(f"bench: {name}={text}: expected milliseconds below 1000, such as 0.3,2")
+    return list(dict.fromkeys(map(float, text.split(","))))
+
+
+def read_mixed_plan() -> MixedPlan:
+    cells = [Cell(trip_ms, sync_ms) for trip_ms in read_times_ms("MIXED_TRIPS", TRIPS_MS)
+             for sync_ms in read_times_ms("MIXED_SYNCS", SYNCS_MS)]
+    return MixedPlan(cells, int(read_setting("MIXED_RATE", RATE, 100)))
 
 
 def read_gray_plan() -> Plan:
@@ -123,12 +137,12 @@ def describe_method(group: str, bench: Bench) -> str:
 
 
 def measure() -> None:
-    names, gray = choose_groups(), read_gray_plan()
+    names, gray, mixed = choose_groups(), read_gray_plan(), read_mixed_plan()
     seconds, runs = read_setting("BENCH_SECONDS", 2, 0.1), int(read_setting("RUNS", 3, 1))
     turn_seconds, rounds = read_setting("TURN_SECONDS", 0.5, 0.1), int(read_setting("ROUNDS", 12, 1))
     stall_seconds = read_setting("STALL_SECONDS", 600, 1)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
-    builds = Builds({OURS: require_lto(BUILD, "Run `make bench`")})
+    builds = Builds(dict.fromkeys((OURS, TWIN), require_lto(BUILD, "Run `make bench`")))
     machine = describe_machine()
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
@@ -137,7 +151,7 @@ def measure() -> None:
         (OUT / stale).unlink(missing_ok=True)
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
-        bench = Bench(turn_seconds, rounds, seconds, runs, stall_seconds, scale_mb, gray, builds)
+        bench = Bench(turn_seconds, rounds, seconds, runs, stall_seconds, scale_mb, gray, mixed, builds)
         begun = time.monotonic()
         try:
             GROUPS[name](bench)
@@ -187,7 +201,8 @@ def report(records: dict[str, Record], samples: tables.Samples, problems: list[s
 
 def publish(records: dict[str, Record], samples: tables.Samples) -> None:
     if missing := [run for record in records.values() for run in record.get("missing", [])]:
-        sys.exit(f"bench: {len(missing)} runs are missing, such as {missing[0]}. Add them with GRAY_RESUME=1")
+        sys.exit(f"bench: {len(missing)} runs are missing, such as {missing[0]}. "
+                 "Measure the whole group, or add gray failures with GRAY_RESUME=1")
     path = ROOT / "loadtest/results.md"
     complete = [table for table in tables.TABLES if table.is_published and set(table.groups.split()) <= set(records)]
     texts = {table.title: tables.format_table(samples, tables.for_users(table)) for table in complete}

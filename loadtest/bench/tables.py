@@ -4,7 +4,8 @@ from statistics import median
 from typing import Callable, Optional
 
 from gray_faults import FAULTS
-from groups import BASE, LIMIT, OURS, PLACES, STORES, TWIN
+from groups import BASE, BUILDS, LIMIT, NOISE, OURS, PLACES, STORES, TWIN
+from mixed import GRID
 from neighbors import LOADS
 from scale import KEYS_PER_MB
 from turns import pair_ratios
@@ -88,19 +89,26 @@ TABLES: tuple[Table, ...] = (
                              ("get_64", "Gets/s {}, 64 in flight"))),
         Row("The measured round trip, ms", "zones.trip_ms"))),
     Table("Round trips of a call", "trips", STORES, has_ratios=False, rows=(
-        *waits("Put", "trips.put"),
+        *waits("Put", "trips.put", (1, 1), slack=WORK_TRIPS),
         *waits("Get", "trips.get", (1, 1), slack=WORK_TRIPS),
         *waits("Get, with four clients on each node", "trips.crowded_get", (1.2, 1.2)),
-        *waits("Free Lock", "trips.lock", (1, 2), slack=WORK_TRIPS),
-        *waits("Free Campaign", "trips.campaign", (1, 2), slack=WORK_TRIPS),
-        *waits("From Unlock to the next holder", "trips.hand_over", (3, 4), aim=(2, 3), slack=WORK_TRIPS),
-        *waits("Renewal of a lease", "trips.renewal"),
+        *waits("Get, beside puts at both other nodes", "trips.get_beside_puts", (1, 1), slack=WORK_TRIPS),
+        *waits("Free Lock", "trips.lock", (1, 1), slack=WORK_TRIPS),
+        *waits("Free Campaign", "trips.campaign", (1, 1), slack=WORK_TRIPS),
+        *waits("From Unlock to the next holder", "trips.hand_over", (2, 2), aim=(1, 1), slack=WORK_TRIPS),
+        *waits("Renewal of a lease", "trips.renewal", (1, 1), slack=WORK_TRIPS),
         *waits("TimeToLive of a lease", "trips.time_to_live"),
         *waits("Start of a watch", "trips.watch"))),
     Table("Syncs of a call", "syncs", STORES, has_ratios=False, rows=(
         *waits("Put", "syncs.put"),
         *waits(f"Put, {PAUSE_MS} ms after the last", "syncs.late_put", aim=(1.1, None)),
         *waits("Renewal of a lease", "syncs.renewal"))),
+    Table("Nine gets to one put", "mixed", (*dict.fromkeys(cell.disk for cell in GRID), NOISE), has_ratios=False,
+          rows=tuple(Row(link, f"{link}.mixed") for link in dict.fromkeys(cell.link for cell in GRID))),
+    Table("Nine gets to one put, by cell", "mixed", BUILDS, is_published=False, rows=tuple(
+        row for cell in GRID for row in (
+            Row(f"{cell}: mean, ms", f"{cell.row}.mean_ms", at_most=1.05, aim=1),
+            Detail("gets", f"{cell.row}.get_ms"), Detail("puts", f"{cell.row}.put_ms")))),
     Table("An idle follower", "idle", STORES, (
         Row("Bytes/s without a lease", "idle.bytes"),
         Row("Bytes/s with one lease", "idle_lease.bytes"))),

@@ -72,6 +72,26 @@ async def put(node: Connection, *_: Connection) -> float:
     return await timed(node, "KV/Put", KEY)
 
 
+async def get_beside_puts(node: Connection, *others: Connection) -> float:
+    async def pause() -> None:
+        await asyncio.sleep(random.uniform(0, TRIP_MS / 2e3))
+
+    async def write(other: Connection) -> None:
+        while len(times) < REPEATS:
+            await pause()
+            await put(other)
+
+    async def read() -> None:
+        await asyncio.sleep(TRIP_MS / 1e3)  # until puts are at every stage
+        for _ in range(REPEATS):
+            await pause()
+            times.append(await get(node))
+
+    times: list[float] = []
+    await asyncio.gather(read(), *map(write, others * CLIENTS_PER_NODE))
+    return median(times)
+
+
 async def late_put(node: Connection, *_: Connection) -> float:
     await asyncio.sleep(PAUSE_MS / 1e3)
     return await put(node)
@@ -117,7 +137,8 @@ async def hand_over(node: Connection, *_: Connection) -> float:
     return seconds
 
 
-ON_SLOW_LINKS: tuple[Call, ...] = (put, get, crowded_get, watch, lock, campaign, hand_over, renewal, time_to_live)
+ON_SLOW_LINKS: tuple[Call, ...] = (put, get, crowded_get, get_beside_puts, watch, lock, campaign, hand_over, renewal,
+                                   time_to_live)
 ON_SLOW_DISKS: tuple[Call, ...] = (put, late_put, renewal)
 
 
