@@ -75,7 +75,6 @@ def free_ports() -> Iterator[int]:
 
 class Cluster:
     """Runs inside a `with` block. Nodes are named by their index."""
-    snapshot_metric = ""
     log = OUT / "servers.log"
     home = OUT  # of the data
 
@@ -94,7 +93,7 @@ class Cluster:
             if self.home == OUT:
                 stack.callback(os.sync)  # or the next cluster would wait for the deletions
             self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=self.home)))
-            stack.callback(lambda: [self.kill(node) for node in list(self.processes)])
+            stack.callback(self.kill_all)
             self.cleanup = stack
             self.prepare()
             for node in self.nodes:
@@ -131,6 +130,10 @@ class Cluster:
         process.kill()
         process.wait()
 
+    def kill_all(self) -> None:
+        for node in list(self.processes):
+            self.kill(node)
+
     def stop(self, node: int) -> None:
         self.processes[node].terminate()
         wait_for("a node to stop", lambda: self.processes[node].poll() is not None)
@@ -141,20 +144,6 @@ class Cluster:
         if protocol == "zeromq":
             return f"tcp://127.0.0.1:{self.ports[node] + CLIENT_STEP}"
         return url((self.ports if protocol == "http" else self.etcd_ports)[node])
-
-    def count_snapshots(self) -> float:
-        found = re.search(rf"^{self.snapshot_metric} (\S+)", self.metrics(), re.M)
-        if found is None:
-            raise Failure(f"the leader has no metric {self.snapshot_metric}")
-        return float(found[1])
-
-    def metrics(self) -> str:
-        raise NotImplementedError
-
-    def list_files(self) -> set[str]:
-        """The leader's log segments and snapshots, by the names that consens and etcd give them."""
-        return {name for _, _, names in os.walk(self.directory / str(self.leader)) for name in names
-                if re.fullmatch(r"(log|snapshot)-\w+|.*\.(wal|snap)", name)}
 
     def proc(self, node: int) -> Path:
         return Path(f"/proc/{self.processes[node].pid}")
@@ -189,8 +178,6 @@ C = TypeVar("C", bound=Cluster)
 
 
 class Consens(Cluster):
-    snapshot_metric = "consens_snapshots_total"
-
     def __init__(self, build: Path, size: int = 3, has_etcd_api: bool = False, **settings: str) -> None:
         super().__init__(size, **settings)
         self.program = build / "consens"
@@ -215,8 +202,11 @@ class Consens(Cluster):
     def await_snapshots(self) -> None:
         wait_for("snapshots", lambda: not any(self.status(node)["disk"]["saving"] for node in self.nodes))
 
-    def metrics(self) -> str:
-        return fetch(self.ports[self.leader], "/-/metrics")
+    def count_snapshots(self, node: int) -> float:
+        found = re.search(r"^consens_snapshots_total (\S+)", fetch(self.ports[node], "/-/metrics"), re.M)
+        if found is None:
+            raise Failure("a node has no metric consens_snapshots_total")
+        return float(found[1])
 
 
 class SecureConsens(Consens):
@@ -243,7 +233,6 @@ class SecureConsens(Consens):
 
 class Etcd(Cluster):
     """etcd, or a build of consens with the same flags."""
-    snapshot_metric = "etcd_debugging_snap_save_total_duration_seconds_count"
 
     def __init__(self, size: int = 3, retention: str = "1m", build: Optional[Path] = None, **settings: str) -> None:
         super().__init__(size, **settings)
@@ -278,9 +267,6 @@ class Etcd(Cluster):
 
     def ballot(self) -> str:
         return self.status(self.leader)["raftTerm"]
-
-    def metrics(self) -> str:
-        return fetch(self.etcd_ports[self.leader], "/metrics")
 
 
 class TlsEtcd(Etcd):

@@ -12,10 +12,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from statistics import median
+from statistics import mean, median
 from typing import Callable, Iterable, Iterator, Mapping, Optional
 
+import tails as tail
 from clusters import ETCD, OUT, C, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
+from disks import on_modelled_disks
 from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
 from history import SETTINGS as LONG_HISTORY, fill, measure_restart
@@ -31,11 +33,14 @@ from waits import ON_SLOW_DISKS, ON_SLOW_LINKS, SYNC_MS, SYNC_REPEATS, TRIP_MS, 
 OURS, BASE = "consens", "earlier"
 TWIN = "same build"  # a second cluster of OURS: any difference between them is noise
 NOISE = "noise"  # the head of a column of ratios to TWIN
+BARE = "bare write"  # in the turns of OURS
 LIMIT = "limit"  # raw/limit.c
 STORES = (OURS, "etcd", BASE)
 BUILDS = (OURS, BASE, TWIN)
+TAILED = (OURS, BASE, "etcd", TWIN)
 PLACES = {"leader": "at the leader", "follower": "at a follower"}
-IDLE_AFTER_S, IDLE_S = 3, 5  # heartbeats slow down first; etcd probes its peers every 5 s
+IDLE_AFTER_S, IDLE_S = 3, 20  # heartbeats slow down first; etcd probes its peers every 5 s
+IDLE_START_S = 9  # consens writes once more 10 s after its start, which must not count as a daily cost
 NEIGHBOR_SECONDS = 8  # of a heavy load, at most
 QUIET = {"ETCD_LOG_LEVEL": "error"}  # at full load, etcd would spend time on a warning for each slow request
 WALKS = 3  # through all changes of members, per run
@@ -54,7 +59,8 @@ FAN_OUT = Workload("grpc", "put", 1, connections=50, watchers=500)
 LIST = Workload("grpc", "list", 8, keys=500, value_bytes=2000, connections=8, prefix="list-")
 HANDSHAKE = Workload("grpc", "connect", 32, connections=32)
 STEADY_PUTS, STEADY_MAX_S = 8000, 60  # large ones, enough for two snapshots
-STALL_WARMUP_S, FLOOD_WARMUP_S = 0.2, 2.5
+FLOOD_WARMUP_S = 2.5
+SHORT_TAIL_SHARE = 3  # a turn of `half` or `watchers` takes a third of TAIL_SECONDS
 FRONT_THREADS = 4  # in the group `threads`
 WARM_BYTES = 256 << 20  # more than a node takes in one turn
 
@@ -67,7 +73,7 @@ class Bench:
     rounds: int
     seconds: float
     runs: int
-    stall_seconds: float
+    tail_seconds: float
     scale_mb: int
     gray: Plan
     mixed: MixedPlan
@@ -232,9 +238,9 @@ def large(bench: Bench) -> None:
                 bench.read(row, system, generate(cluster, workload, bench.turn_seconds, "--preload"))
             bench.measure_big(row, clusters, workload)
         seconds = STEADY_PUTS / max(median(bench.samples["large.rate"][OURS]), STEADY_PUTS / STEADY_MAX_S)
-        before = clusters[OURS].count_snapshots()
+        before = clusters[OURS].count_snapshots(clusters[OURS].leader)
         written = bench.read("large", OURS, generate(clusters[OURS], LARGE_PUT, seconds))["written_bytes"]
-        snapshots = clusters[OURS].count_snapshots() - before
+        snapshots = clusters[OURS].count_snapshots(clusters[OURS].leader) - before
     bench.add("large", OURS, amplification=written / LARGE_PUT.value_bytes, snapshots=snapshots)
     bench.require(snapshots, "large: there was no snapshot")
 
@@ -416,21 +422,33 @@ def mixed(bench: Bench) -> None:
 
 
 def idle(bench: Bench) -> None:
-    """Traffic does not depend on the machine's speed, so all stores are observed at once."""
-    def observe(row: str) -> None:
+    """Quiet stores do not disturb each other, so all are observed at once. The figures are an average follower's."""
+    def read(cluster: Cluster, counter: Callable[[int], float]) -> float:
+        return mean(counter(node) for node in cluster.nodes if node != cluster.leader)
+
+    def observe(row: str, system: str) -> None:
+        cluster = clusters[system]
         time.sleep(IDLE_AFTER_S)
-        counters = {system: Traffic(cluster) for system, cluster in clusters.items()}
+        traffic, begun = Traffic(cluster), time.monotonic()
+        cpu_us, written = read(cluster, cluster.cpu_us), read(cluster, cluster.written_bytes)
         time.sleep(IDLE_S)
-        for system, traffic in counters.items():
-            bench.add(row, system, bytes=traffic.bytes_per_s())
+        days = (time.monotonic() - begun) / (24 * 3600)
+        bench.add(row, system, cpu_s=(read(cluster, cluster.cpu_us) - cpu_us) / 1e6 / days,
+                  written_mb=(read(cluster, cluster.written_bytes) - written) / 1e6 / days,
+                  memory_mb=read(cluster, cluster.resident_mb), bytes=traffic.bytes_per_s())
+
+    def observe_all(row: str) -> None:
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda system: observe(row, system), clusters))
 
     with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
-        observe("idle")
+        time.sleep(IDLE_START_S)
+        observe_all("idle")
         for cluster in clusters.values():
             port = cluster.etcd_ports[cluster.leader]
             lease = json.loads(fetch(port, "/v3/lease/grant", {"TTL": 60}))["ID"]
             fetch(port, "/v3/kv/put", {"key": base64.b64encode(b"leased").decode(), "lease": lease})
-        observe("idle_lease")
+        observe_all("idle_lease")
 
 
 def etcd(bench: Bench) -> None:
@@ -571,27 +589,6 @@ def overload(bench: Bench) -> None:
                 bench.add("overload", protocol, **{name: value})
 
 
-def churn(cluster: Cluster, must_stop: threading.Event) -> tuple[int, int]:
-    """Writes 500 keys a second under leases of 2 s. Returns the numbers of expired keys and of deleted files."""
-    def call(path: str, **body: object) -> dict[str, str]:
-        return json.loads(fetch(cluster.etcd_ports[cluster.leader], "/v3/" + path, body))
-
-    def encode(key: str) -> str:
-        return base64.b64encode(key.encode()).decode()
-
-    numbers = itertools.count()
-    files: set[str] = set()
-    due = time.monotonic()
-    while not must_stop.wait(due - time.monotonic()):
-        lease = call("lease/grant", TTL=2)["ID"]
-        call("kv/txn", success=[{"request_put": {"key": encode(f"leased/{next(numbers)}"), "lease": lease}}
-                                for _ in range(100)])
-        files |= cluster.list_files()
-        due += 0.2
-    left = call("kv/range", key=encode("leased/"), range_end=encode("leased0"), count_only=True).get("count", "0")
-    return next(numbers) - int(left), len(files - cluster.list_files())
-
-
 def neighbors(bench: Bench) -> None:
     for name, load in LOADS.items():
         for system in (OURS,) if load.front == "http" else (OURS, "etcd"):
@@ -623,33 +620,92 @@ def gray(bench: Bench) -> None:
             bench.missing.append(str(trial))
 
 
-def stalls(bench: Bench) -> None:
-    workload = replace(GRPC_PUT, keys=100000)
-    for system in (OURS, "etcd"):
-        print(f"  {bench.stall_seconds:g} s: {system}", file=sys.stderr)
-        with Etcd() if system == "etcd" else with_etcd_api(bench, system) as cluster, ThreadPoolExecutor() as pool:
-            peak = generate(cluster, workload, 3 * bench.seconds, "--preload", warmup_s=STALL_WARMUP_S)
-            bench.record("stall_peak", system, bench.read("stall_peak", system, peak))
-            before = cluster.count_snapshots()
-            must_stop = threading.Event()
-            background = pool.submit(churn, cluster, must_stop)
-            try:
-                outcome = generate(cluster, workload, bench.stall_seconds, "--timeout", "60s",
-                                   "--rate", round(peak.report["throughput"] / 2), warmup_s=STALL_WARMUP_S)
-            finally:
-                must_stop.set()
-            report, latency = outcome.report, outcome.report["latency"]["all"]
-            bench.add("stall", system, **bench.read("stall", system, outcome))  # here, an election is a result
-            bench.add("stall", system, p50_ms=latency["p50_us"] / 1e3, p999_ms=latency["p99.9_us"] / 1e3,
-                      longest_ms=max(latency["max_us"] / 1e3, report["unsent_wait_ms"]))
-            for second, _, _, _, max_us, _ in report["moments"]:
-                bench.add("timeline", system, second=second, longest_ms=max_us / 1e3)
-            expired, deleted = background.result()
-            snapshots = cluster.count_snapshots() - before
-        bench.add("stall", system, snapshots=snapshots, expired=expired, deleted=deleted)
-        bench.require(snapshots and expired, f"stall, {system}: {snapshots:.0f} snapshots and {expired} expired keys")
+def take_fresh_turns(bench: Bench, systems: Iterable[str], start: Callable[[str], C]) -> Iterator[tuple[str, C]]:
+    """A cluster that kept running would do its deferred work in the turn of another.
+    Data on the disk stays until the last turn has ended, because a deletion can stall the disk."""
+    with contextlib.ExitStack() as stack:
+        for system in bench.alternate(*systems):
+            cluster = stack.enter_context(start(system))
+            yield system, cluster
+            cluster.kill_all()
+            if cluster.home != OUT:
+                stack.close()
+
+
+def add_tail(bench: Bench, row: str, system: str, figures: Figures, bare_curve: Optional[Figures] = None) -> None:
+    """Here, failed requests are results, except for TWIN, which has no published column to show them."""
+    bench.require(system != TWIN or not figures["failed"], f"{row}, {system}: requests failed")
+    bench.add(row, system, **figures)
+    if bare_curve and system == OURS:
+        bench.add(row, BARE, **bare_curve)
+    print("   ", ", ".join(f"{name} {value:.4g}" for name, value in figures.items() if not name.startswith("at_")),
+          file=sys.stderr)
+
+
+def tails(bench: Bench) -> None:
+    for system, cluster in take_fresh_turns(bench, TAILED, lambda system: with_etcd_api(bench, system)):
+        tail.fill(cluster, tail.SMALL)
+        add_tail(bench, "tails", system, *tail.measure_beside_probe(cluster, tail.SMALL, bench.tail_seconds))
+
+
+def gigabyte(bench: Bench) -> None:
+    """A cluster takes 12 GB of disk, so it is deleted at once. The next one's preload absorbs that."""
+    for system in bench.alternate(*TAILED):
+        with with_etcd_api(bench, system) as cluster:
+            tail.fill(cluster, tail.LARGE)
+            if isinstance(cluster, Consens):
+                tail.bring_snapshot_near(cluster, tail.LARGE)
+                before = tail.count_begun_snapshots(cluster)
+            figures, bare_curve = tail.measure_beside_probe(cluster, tail.LARGE, bench.tail_seconds)
+            if isinstance(cluster, Consens):
+                figures["snapshots"] = tail.count_begun_snapshots(cluster) - before
+            add_tail(bench, "gigabyte", system, figures, bare_curve)
+
+
+def watchers(bench: Bench) -> None:
+    for system, cluster in take_fresh_turns(bench, TAILED, lambda system: with_etcd_api(bench, system)):
+        events, others = tail.measure_watchers(cluster, bench.tail_seconds / SHORT_TAIL_SHARE)
+        add_tail(bench, "watchers", system, events | {name: events[name] + others[name] for name in ("unsent", "failed")}
+                 | {"others_p99_ms": others["p99_ms"], "others_p99.9_ms": others["p99.9_ms"]})
+
+
+def with_modelled_disks(bench: Bench, system: str) -> Cluster:
+    return on_modelled_disks(with_etcd_api(bench, system), tail.DISK_SYNC_MS, tail.DISK_MB_PER_S)
+
+
+def offer_on_modelled_disks(bench: Bench, row: str, workload: Workload, rate: int, seconds: float) -> None:
+    for system, cluster in take_fresh_turns(bench, BUILDS, lambda system: with_modelled_disks(bench, system)):
+        tail.fill(cluster, workload)
+        add_tail(bench, row, system, tail.summarize(tail.offer(cluster, workload, rate, seconds).report))
+
+
+def disks(bench: Bench) -> None:
+    offer_on_modelled_disks(bench, "disks", tail.SMALL, tail.RATE, bench.tail_seconds)
+
+
+def half(bench: Bench) -> None:
+    """All builds get the same load: half of the earlier release's peak."""
+    with with_modelled_disks(bench, BASE) as cluster:
+        tail.fill(cluster, tail.ONLY_PUTS)
+        peak = bench.read("half", BASE, generate(cluster, tail.ONLY_PUTS, bench.seconds, warmup_s=tail.WARMUP_S))["rate"]
+    if peak < 2:
+        raise Failure("the earlier release served nothing")
+    bench.add("half", OURS, offered=round(peak / 2))
+    offer_on_modelled_disks(bench, "half", tail.ONLY_PUTS, round(peak / 2), bench.tail_seconds / SHORT_TAIL_SHARE)
+
+
+def stops(bench: Bench) -> None:
+    """The nodes mostly wait for their disks, so all are measured at once."""
+    def start(system: str) -> Consens:
+        node = Consens(bench.builds[system], 1, has_etcd_api=True)
+        return on_modelled_disks(node, tail.DISK_SYNC_MS, tail.SLOW_DISK_MB_PER_S, tail.SWITCH)
+
+    with running(BUILDS, start) as nodes, ThreadPoolExecutor() as pool:
+        for system, figures in zip(nodes, pool.map(tail.measure_stops, nodes.values())):
+            add_tail(bench, "stops", system, figures)
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
     noise, lone, followers, zones, trips, syncs, mixed, idle, puts, requests, library, watches, large, million,
-    failover, members, secure, etcd, tls, threads, scale, cost, history, overload, neighbors, gray, stalls)}
+    failover, members, secure, etcd, tls, threads, scale, cost, history, overload, neighbors, gray,
+    tails, gigabyte, watchers, disks, half, stops)}

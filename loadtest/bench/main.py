@@ -26,11 +26,13 @@ import page
 import plot
 import tables
 from clusters import ETCD, HTTP_URLS_FLAG, OUT, ROOT, Failure, run
+from disks import MEMORY
 from gray import Plan
 from gray_faults import FAULTS
-from groups import BASE, GROUPS, OURS, TWIN, Bench
+from groups import BASE, GROUPS, OURS, SHORT_TAIL_SHARE, TWIN, Bench
 from load import BUILD
 from mixed import RATE, SYNCS_MS, TRIPS_MS, Cell, MixedPlan
+from tails import BULK_ROOM_BYTES, has_room_for_bulk
 from turns import Tally
 from waits import REPEATS, SYNC_REPEATS
 
@@ -39,7 +41,8 @@ GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up t
 ALLOWS_NO_LTO = "LTO=0" in os.environ.get("MAKEFLAGS", "").split()  # make's command line, not an exported variable
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
     ("lone", "followers", "zones", "trips", "syncs", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray",
-     "stalls"), ("etcd", ETCD))
+     "tails", "gigabyte", "watchers"), ("etcd", ETCD))
+BESIDE_EARLIER = ("mixed", "tails", "gigabyte", "watchers", "disks", "half", "stops")  # their tables publish it
 
 Record = dict[str, Any]  # of one group: machine, method, tally, samples, problems, missing
 
@@ -80,6 +83,8 @@ def read_gray_plan() -> Plan:
 def find_obstacle(group: str) -> Optional[str]:
     if group == "gray" and os.geteuid() != 0:
         return "needs root, for network namespaces, firewall rules and mounts"
+    if group == "stops" and not has_room_for_bulk():
+        return f"needs {BULK_ROOM_BYTES >> 30} GiB free in {MEMORY}"
     if group in ("tls", "threads") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):
         return (f"would be unfair to an etcd without {HTTP_URLS_FLAG}. "
                 "ETCD_PROGRAM=$(tests/tools/etcd.sh)/etcd names a newer one")
@@ -123,24 +128,33 @@ def describe_machine() -> str:
             f"{model[1] if model else platform.machine()}, Linux {platform.release().split('-')[0]}")
 
 
+def find_version(program: object) -> str:
+    return re.findall(r"\d+\.\d+\.\d+", run(program, "--version"))[0]
+
+
 def describe_method(group: str, bench: Bench) -> str:
     usual = (f"{bench.rounds} turns of {bench.turn_seconds:g} s" if bench.tally.kept else
              f"{bench.runs} x {bench.seconds:g} s")
-    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run",
+    method = {"scale": "1 run at full size", "neighbors": "1 run",
               "idle": "1 run", "gray": f"{bench.runs} x each fault",
               "trips": f"{bench.runs} x {REPEATS} calls", "syncs": f"{bench.runs} x {SYNC_REPEATS} calls",
-              "overload": f"{bench.runs} turns of {bench.seconds:g} s"}.get(group, usual)
-    if group not in PEERS:
-        return method
-    name, program = PEERS[group]
-    return f"{method}, {name} " + re.findall(r"\d+\.\d+\.\d+", run(program, "--version"))[0]
+              "overload": f"{bench.runs} turns of {bench.seconds:g} s", "stops": "1 run",
+              **dict.fromkeys(("tails", "gigabyte", "disks"), f"{bench.runs} turns of {bench.tail_seconds:g} s"),
+              **dict.fromkeys(("watchers", "half"),
+                              f"{bench.runs} turns of {bench.tail_seconds / SHORT_TAIL_SHARE:.3g} s")}.get(group, usual)
+    if group in BESIDE_EARLIER:
+        method += f", earlier release {find_version(bench.builds[BASE] / 'consens')}"
+    if group in PEERS:
+        name, program = PEERS[group]
+        method += f", {name} {find_version(program)}"
+    return method
 
 
 def measure() -> None:
     names, gray, mixed = choose_groups(), read_gray_plan(), read_mixed_plan()
     seconds, runs = read_setting("BENCH_SECONDS", 2, 0.1), int(read_setting("RUNS", 3, 1))
     turn_seconds, rounds = read_setting("TURN_SECONDS", 0.5, 0.1), int(read_setting("ROUNDS", 12, 1))
-    stall_seconds = read_setting("STALL_SECONDS", 600, 1)
+    tail_seconds = read_setting("TAIL_SECONDS", 30, 3)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
     builds = Builds(dict.fromkeys((OURS, TWIN), require_lto(BUILD, "Run `make bench`")))
     machine = describe_machine()
@@ -151,10 +165,12 @@ def measure() -> None:
         (OUT / stale).unlink(missing_ok=True)
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
-        bench = Bench(turn_seconds, rounds, seconds, runs, stall_seconds, scale_mb, gray, mixed, builds)
+        bench = Bench(turn_seconds, rounds, seconds, runs, tail_seconds, scale_mb, gray, mixed, builds)
         begun = time.monotonic()
         try:
             GROUPS[name](bench)
+            if name in BESIDE_EARLIER:
+                bench.add(name, find_version(builds[BASE] / "consens"), earlier=1)  # for tables.Gain
         except (Failure, OSError) as error:  # the other groups are still worth measuring
             bench.samples.clear()
             bench.problems.append(f"{name}: {error}")
@@ -193,7 +209,7 @@ def report(records: dict[str, Record], samples: tables.Samples, problems: list[s
             continue
         results.append(f"### {table.title}\n\n{tables.format_table(samples, table)}\n{describe_conditions(used)}\n\n")
         if table.plot:
-            (OUT / table.plot).write_text(plot.draw(table.plot, samples))
+            (OUT / table.plot).write_text(plot.draw(table, samples))
             results.append(f"![{table.title}]({table.plot})\n\n")
     (OUT / "results.md").write_text("".join(results))
     print(*results, sep="")

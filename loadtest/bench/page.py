@@ -1,12 +1,13 @@
 """Replaces the findings, tables and conditions of loadtest/results.md, and the rows of README.md.
 Parts without samples stay unchanged."""
 import itertools
+import math
 import re
 import sys
 from statistics import median
 
 from groups import OURS
-from tables import Samples, short
+from tables import BEHIND, Samples, short
 
 Conditions = set[tuple[str, str, str]]  # machine, method, and the title of a table, perhaps with " (rounds)"
 
@@ -16,9 +17,8 @@ FINDINGS = {
         "Three nodes serve {grpc_put.rate} puts a second over gRPC with 1,024 in flight (etcd: {grpc_put.rate etcd}).",
     "One request at a time":
         "One at a time, they serve {grpc_put_1.rate} (etcd: {grpc_put_1.rate etcd}).",
-    "Pauses under steady load":
-        "With each store at half of its own peak, the slowest put takes {stall.longest_ms} ms "
-        "(etcd: {stall.longest_ms etcd} ms).",
+    "Tails with small keys":
+        "At 2,000 puts and 2,000 gets a second, the p99 of a put is {tails.p99_ms} ms (etcd: {tails.p99_ms etcd} ms).",
     "Kubernetes objects":
         "Writing, listing and watching {full.size_mb} MB of Kubernetes objects takes up to {full.peak_mb} MB of memory "
         "(etcd: {full.peak_mb etcd} MB).",
@@ -46,7 +46,8 @@ README_ROWS = {
 
 
 def fill(template: str, samples: Samples) -> str:
-    return re.sub(r"{([\w.]+) ?(\w*)}", lambda at: short(median(samples[at[1]][at[2] or OURS])), template)
+    text = re.sub(r"{([\w.]+) ?(\w*)}", lambda at: short(median(samples[at[1]][at[2] or OURS])), template)
+    return text.replace(f"{short(math.inf)} ms", BEHIND)
 
 
 def find_part(text: str, title: str, pattern: str) -> re.Match[str]:

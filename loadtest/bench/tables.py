@@ -1,10 +1,11 @@
 """Markdown tables of the samples. A row without samples is left out."""
+import math
 from dataclasses import dataclass, replace
 from statistics import median
 from typing import Callable, Optional
 
 from gray_faults import FAULTS
-from groups import BASE, BUILDS, LIMIT, NOISE, OURS, PLACES, STORES, TWIN
+from groups import BASE, BUILDS, LIMIT, NOISE, OURS, PLACES, STORES, TAILED, TWIN
 from mixed import GRID
 from neighbors import LOADS
 from scale import KEYS_PER_MB
@@ -15,6 +16,16 @@ Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
 Bounds = tuple[Optional[float], Optional[float]]  # at the leader and at a follower
 WORK_TRIPS = 0.25  # a call also computes and syncs, so it takes a little longer than its whole round trips
 RATE_KEPT = 0.95  # the minimum ratio to the last release's rate
+LATENCY_KEPT = 1.2  # the maximum ratio to its latency under an open loop
+BEHIND = "falls behind"  # an infinite latency
+
+
+@dataclass(frozen=True)
+class Gain:
+    """A target beside one release. Later releases have that gain themselves, so the row's own target applies."""
+    release: str
+    at_most: float
+    aim: float
 
 
 @dataclass(frozen=True)
@@ -28,10 +39,15 @@ class Row:
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
     ordered: tuple[str, ...] = ()  # another target: the median of the first system is at most that of the second
+    gain: Optional[Gain] = None
 
 
 class Detail(Row):
     """A row that is not published."""
+
+
+class Count(Row):
+    """The sum over all turns, since a median would hide a bad one. It has no ratios."""
 
 
 @dataclass(frozen=True)
@@ -63,10 +79,23 @@ def waits(label: str, figure: str, at_most: Bounds = (None, None), aim: Bounds =
                  for text, place, bound, goal in zip((label, "… at a follower"), PLACES, at_most, aim))
 
 
+def losses(row: str) -> tuple[Row, ...]:
+    return Count("Requests never sent", f"{row}.unsent"), Count("Requests that failed", f"{row}.failed", at_most=0)
+
+
+def tail_rows(row: str, aim: Optional[float] = None) -> tuple[Row, ...]:
+    return (Row("Put, median, ms", f"{row}.p50_ms"), Row("Put, p99, ms", f"{row}.p99_ms"),
+            Row("Put, p99.9, ms", f"{row}.p99.9_ms"), Row("Slowest put, ms", f"{row}.max_ms"),
+            Row("Get, p99.9, ms", f"{row}.get_ms"), Row("Bare write, p99.9, ms", f"{row}.bare_ms"),
+            Row("p99.9 of a put / of the bare write", f"{row}.over_bare", aim=aim, is_absolute=True),
+            Row("Served, % of the offered load", f"{row}.served_percent"), *losses(row),
+            Detail("an election in the turn (1: yes)", f"{row}.election"))
+
+
 def beside_last_release(tables: tuple[Table, ...]) -> Table:
     """Derived from the other tables, so that a new rate cannot be forgotten."""
     paired = [table for table in tables
-              if table.is_published and table.groups not in ("noise", "history", "stalls", "overload")]
+              if table.is_published and table.groups not in ("noise", "history", "overload")]
     rates = [(table, row) for table in paired for row in table.rows if row.figure.endswith(".rate")]
     groups = " ".join(dict.fromkeys(table.groups for table, _ in rates))
     return Table("All rates beside the last release", f"{groups} overload", (OURS, BASE), is_published=False, rows=(
@@ -107,11 +136,12 @@ TABLES: tuple[Table, ...] = (
           rows=tuple(Row(link, f"{link}.mixed") for link in dict.fromkeys(cell.link for cell in GRID))),
     Table("Nine gets to one put, by cell", "mixed", BUILDS, is_published=False, rows=tuple(
         row for cell in GRID for row in (
-            Row(f"{cell}: mean, ms", f"{cell.row}.mean_ms", at_most=1.05, aim=1),
+            Row(f"{cell}: mean, ms", f"{cell.row}.mean_ms", at_most=1.05, gain=Gain("0.9.0", 1.05, aim=1)),
             Detail("gets", f"{cell.row}.get_ms"), Detail("puts", f"{cell.row}.put_ms")))),
-    Table("An idle follower", "idle", STORES, (
-        Row("Bytes/s without a lease", "idle.bytes"),
-        Row("Bytes/s with one lease", "idle_lease.bytes"))),
+    Table("A quiet node", "idle", STORES, tuple(
+        row for label, figure in (("CPU time, seconds a day", "cpu_s"), ("Memory, MB", "memory_mb"),
+                                  ("Written to the disk, MB a day", "written_mb"), ("Traffic, bytes/s", "bytes"))
+        for row in (Row(label, f"idle.{figure}"), Row("… with a lease", f"idle_lease.{figure}")))),
     Table("etcd's API", "etcd", (OURS, "etcd"), plot="etcd.svg", rows=(
         Row("Puts/s, 64 in flight", "grpc_put_64.rate", at_least=5),
         Row("Puts/s, 1,024 in flight", "grpc_put.rate", at_least=10),
@@ -213,16 +243,29 @@ TABLES: tuple[Table, ...] = (
         for name, way in (("plain", "16 x 64"), ("etcd", "16 x 64, with an etcd port"),
                           ("grpc", "gRPC, 1,024 in flight"))
         for kind, action in (("old", "overwrite"), ("new", "new key")))),
-    Table("Pauses under steady load", "stalls", (OURS, "etcd"), plot="stalls.svg", rows=(
-        Row("Peak puts/s on 100,000 keys", "stall_peak.rate"),
-        Detail("served at a fixed rate of half the peak, /s", "stall.rate"),
-        Row("Median latency at half of that peak, ms", "stall.p50_ms"),
-        Row("p99.9 latency, ms", "stall.p999_ms", at_most=1),
-        Row("Slowest put, ms", "stall.longest_ms", at_most=1),
-        Detail("snapshots of the leader", "stall.snapshots"),
-        Detail("log and snapshot files that the leader freed", "stall.deleted"),
-        Detail("keys that expired", "stall.expired"),
-        Detail("runs with an election", "stall.election"))),
+    Table("Tails with small keys", "tails", TAILED, tail_rows("tails", aim=1.1), plot="tails.svg"),
+    Table("Tails with a gigabyte", "gigabyte", TAILED, plot="gigabyte.svg", rows=(
+        *tail_rows("gigabyte"), Count("Snapshots that the nodes began", "gigabyte.snapshots"))),
+    Table("Tails with watchers", "watchers", TAILED, (
+        Row("From a put to its last event, median, ms", "watchers.p50_ms"),
+        Row("… p99, ms", "watchers.p99_ms"),
+        Row("Other puts, p99, ms", "watchers.others_p99_ms"),
+        Row("… p99.9, ms", "watchers.others_p99.9_ms"),
+        *losses("watchers"))),
+    Table("Tails on modelled disks", "disks", BUILDS, (
+        Row("Put, median, ms", "disks.p50_ms"),
+        Row("Put, p99, ms", "disks.p99_ms", at_most=LATENCY_KEPT, gain=Gain("0.9.0", 0.7, aim=0.4)),
+        Row("Put, p99.9, ms", "disks.p99.9_ms"),
+        *losses("disks"))),
+    Table("Half the peak", "half", BUILDS, (
+        Row("Puts offered a second", "half.offered"),
+        Row("Put, median, ms", "half.p50_ms", at_most=LATENCY_KEPT, aim=1),
+        Row("Put, p99, ms", "half.p99_ms"),
+        *losses("half"))),
+    Table("A snapshot on a slow disk", "stops", BUILDS, (
+        Count("Stops of 300 ms or more", "stops.count", at_most=0),
+        Row("Slowest put, ms", "stops.max_ms"),
+        *losses("stops"))),
     Table("A small client beside a heavy one", "neighbors", has_ratios=False,
           systems=tuple(f"{system}, {figure}" for figure in ("p99, ms", "lost leases") for system in (OURS, "etcd")),
           rows=tuple(Row(load.label, f"neighbor_{name}.cells") for name, load in LOADS.items())),
@@ -239,10 +282,6 @@ TABLES: tuple[Table, ...] = (
         Detail("time to a refusal, p99, ms", "overload.p99_ms"),
         Detail("neither served nor refused, /s", "overload.lost"),
         Detail("an election in the run (1: yes)", "overload.new_ballot"))),
-    Table("Goals beside the last release", "followers etcd", (OURS, BASE), is_published=False, rows=(
-        Row("Gets/s at a follower, one at a time", "follower_get_1.rate", at_least=1.4, aim=1.6),
-        Row("Gets/s at a follower, 64 in flight", "follower_get_64.rate", at_least=1.2, aim=1.5),
-        Row("Events/s to 500 watchers, 16 puts in flight", "grpc_watch_16.rate", at_least=1.6, aim=2.5))),
 )
 TABLES += (beside_last_release(TABLES),)
 
@@ -259,6 +298,8 @@ def markdown(head: list[str], lines: list[list[str]]) -> str:
 
 def find_values(samples: Samples, row: Row, system: str) -> list[float]:
     values = samples.get(row.figure, {}).get(system, [])
+    if isinstance(row, Count):
+        return [sum(values)] if values else []
     return [median(values) / median(samples[row.over][system])] if values and row.over else values
 
 
@@ -266,6 +307,12 @@ def format_values(values: list[float], show: Callable[[float], str] = short) -> 
     if not values or min(values) == max(values):
         return show(values[0]) if values else ""
     return f"{show(median(values))} ({show(min(values))}–{show(max(values))})"
+
+
+def format_figures(values: list[float]) -> str:
+    if not (behind := values.count(math.inf)):
+        return format_values(values)
+    return BEHIND if behind == len(values) else f"{BEHIND} in {behind} of {len(values)} turns"
 
 
 def format_ratio(ratio: float) -> str:
@@ -295,15 +342,22 @@ def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
     first, *others = heads = [table.first_head or table.systems[0], *table.systems[1:]]
     values = [find_values(samples, row, system) for system in table.systems]
     cells = {"": format_label(samples, row)}
+    if row.gain and row.gain.release in samples.get(f"{table.groups}.earlier", {}):
+        row = replace(row, at_most=row.gain.at_most, aim=row.gain.aim)
     if table.has_values:
-        cells.update(zip(heads, map(format_values, values)))
+        cells.update(zip(heads, map(format_figures, values)))
+    if not table.has_spread:
+        cells.pop(TWIN, None)  # its ratio is enough
+    if isinstance(row, Count):
+        return cells | {"target": judge(row, values[0], "")}
     if row.ordered and all(pair := [find_values(samples, row, system) for system in row.ordered]):
         return cells | {"target": judge(replace(row, at_most=median(pair[1])), medians(pair[0]), "")}
     if not table.has_ratios or not others:
         return cells | {"target": judge(row, medians(*values[:1] if row.is_absolute else values), "")}
-    ratios = [pair_ratios(values[0], each) for each in values[1:]]
+    ratios = [[] if math.inf in each else pair_ratios(values[0], each) for each in values[1:]]
     for other, each in zip(others, ratios):
-        cells[f"{first} / {other}"] = format_values(each if table.has_spread else medians(each), format_ratio)
+        cells[f"{first} / {other}"] = format_values(each if table.has_spread or other == TWIN else medians(each),
+                                                    format_ratio)
     if table.has_spread:
         cpu = samples.get(row.figure.removesuffix(".rate") + ".cpu_us", {})
         cells[f"CPU time / {others[0]}"] = format_values(
@@ -315,13 +369,14 @@ def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
 def format_table(samples: Samples, table: Table) -> str:
     """An empty column is left out."""
     lines = [format_row(samples, table, row) for row in table.rows if row.figure in samples]
-    heads = list(dict.fromkeys(head for cells in lines for head in cells if any(each[head] for each in lines)))
-    return markdown(heads, [[cells[head] for head in heads] for cells in lines]) if lines else ""
+    heads = list(dict.fromkeys(head for cells in lines for head in cells if any(each.get(head) for each in lines)))
+    heads.sort(key=lambda head: head == "target")
+    return markdown(heads, [[cells.get(head, "") for head in heads] for cells in lines]) if lines else ""
 
 
 def for_users(table: Table) -> Table:
-    """Without the earlier release, the targets and the details."""
-    return replace(table, systems=tuple(system for system in table.systems if not system.startswith(BASE)),
-                   has_spread=not table.has_values,
-                   rows=tuple(replace(row, at_least=None, at_most=None, aim=None, ordered=()) for row in table.rows
-                              if not isinstance(row, Detail)))
+    """Without the targets and the details. The earlier release appears only where the noise stands beside it."""
+    systems = tuple(system for system in table.systems if TWIN in table.systems or not system.startswith(BASE))
+    return replace(table, systems=systems, has_spread=not table.has_values,
+                   rows=tuple(replace(row, at_least=None, at_most=None, aim=None, ordered=(), gain=None)
+                              for row in table.rows if not isinstance(row, Detail)))

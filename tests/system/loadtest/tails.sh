@@ -1,0 +1,3 @@
+#!/usr/bin/env bash
+# The benchmark's tables of tail latency, and its modelled disk.
+exec /usr/bin/python3 -B "$(dirname "$0")/reporting.py"
