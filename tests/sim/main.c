@@ -75,7 +75,7 @@ struct options {
     bool shrinks;
     uint64_t shrink_seconds;
     struct variant variant;
-    bool is_monitor_alone;
+    const char *sole_judge;
     const struct later_world *alone; // the only one that runs; or NULL
 };
 
@@ -120,6 +120,7 @@ static const char usage[] =
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
     "  --monitor-alone  only what the monitor of each step finds is a failure\n"
+    "  --lincheck-alone only a history that is not linearizable is a failure\n"
     "  --shrink S       make failing seed S smaller, at most --seconds T (60)\n"
     "To leave something out of a seed's world:\n"
     "  --nodes N --clients N --operations N    fewer of them\n"
@@ -210,7 +211,9 @@ static bool parse_flag(struct options *options, const char *name)
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
-        options->is_monitor_alone = true;
+        options->sole_judge = "monitor-";
+    } else if (strcmp(name, "--lincheck-alone") == 0) {
+        options->sole_judge = "lincheck-";
     } else if (strcmp(name, "--tally") == 0) {
         options->prints_tally = true;
     } else if (strcmp(name, "--snapshots") == 0) {
@@ -309,7 +312,7 @@ static bool run_worlds(struct world *world,
         return options->alone->run(world, seed, is_tracing);
     }
     bool is_good = world_run(world, seed, is_tracing);
-    bool goes_on = variant_is_whole(&options->variant) && !options->is_monitor_alone &&
+    bool goes_on = variant_is_whole(&options->variant) && options->sole_judge == NULL &&
                    !options->swarm.has_etcd;
     if (is_good && goes_on && seed % ETCD_EVERY == 0) {
         uint64_t hash = world->hash;
@@ -462,7 +465,7 @@ int main(int argument_count, char **arguments)
     (void)setvbuf(stdout, NULL, _IOLBF, 1 << 16);
     struct world *world = world_new(&stats);
     world->options = options.swarm;
-    world->is_monitor_alone = options.is_monitor_alone;
+    world->sole_judge = options.sole_judge;
     world->variant = options.variant;
     if (options.shrinks) {
         if (options.first % ETCD_EVERY == 0 && world_run(world, options.first, false)) {

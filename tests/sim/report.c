@@ -12,8 +12,8 @@ void report_fail(struct world *world,
                  ...)
 {
     struct violation *violation = &world->violation;
-    bool is_heard =
-        !world->is_monitor_alone || strncmp(rule, "monitor-", strlen("monitor-")) == 0;
+    const char *judge = world->sole_judge;
+    bool is_heard = judge == NULL || strncmp(rule, judge, strlen(judge)) == 0;
     if (violation->is_found || !is_heard) {
         return;
     }

@@ -250,7 +250,7 @@ static void replay(struct world *world)
     }
     uint64_t first = operations[result.operations[0]].id;
     uint64_t last = operations[result.operations[result.operation_count - 1]].id;
-    report_fail(world, "I12", NULL, 0, NO_BALLOT,
+    report_fail(world, "lincheck-I12", NULL, 0, NO_BALLOT,
                 "linearizability of k%llu: #%llu after #%llu: %s (revision %llu)",
                 (unsigned long long)operations[result.operations[0]].key,
                 (unsigned long long)last, (unsigned long long)first, result.sentence,
@@ -271,7 +271,7 @@ static void search(struct world *world)
         lincheck_run(history->lincheck, SEARCH_STEPS_MAX, &result);
     note_steps(world, result.step_count);
     if (verdict != LINCHECK_PASSED) {
-        report_fail(world, "I12", NULL, 0, NO_BALLOT,
+        report_fail(world, "lincheck-I12", NULL, 0, NO_BALLOT,
                     "linearizability of k%llu %s: no order explains #%llu (%u of %u "
                     "operations in order before it)",
                     (unsigned long long)result.key, lincheck_verdict_name(verdict),

@@ -360,7 +360,7 @@ struct world {
     uint64_t event_count;
     uint64_t hash; // of all events and effects so far
     bool is_tracing;
-    bool is_monitor_alone; // no other judge is heard: `--monitor-alone`
+    const char *sole_judge; // only rules with this prefix are heard; NULL: all
     struct random net_random;
     struct random work_random;
     struct random fault_random;

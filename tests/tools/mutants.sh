@@ -82,7 +82,7 @@ try_by_simulator() {
     if [ "$found" = crash ]; then
         found=$(grep -aoE 'condition="[^"]*"' "$log" | head -n 1)
     fi
-    if [ "$flag" = --monitor-alone ] && [ $code -ne 0 ] && [[ $found != monitor-* ]]; then
+    if [[ $flag == --*-alone ]] && [ $code -ne 0 ] && [[ --$found != "${flag%alone}"* ]]; then
         code=$found
     fi
     case $code in
