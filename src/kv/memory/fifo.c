@@ -8,14 +8,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#ifndef MADV_POPULATE_WRITE // glibc 2.35
-#define MADV_POPULATE_WRITE 23
-#endif
-
 enum {
     CHUNK_SHARE = 256, // of the memory so far; about two chunks are unused at any time
     CHUNK_BYTES_MIN = 64 * 1024,
     CHUNK_BYTES_MAX = HUGE_PAGE_BYTES,
+    // The limit without huge pages, as the caller's turn then populates the chunk.
+    SMALL_CHUNK_BYTES_MAX = 256 * 1024,
     HUGE_FROM_BYTES = 8 * HUGE_PAGE_BYTES,
     GAP_SHARE = 32, // of a chunk; a larger gap is returned to the system
 };
@@ -57,21 +55,6 @@ static void *map(size_t bytes, int flags)
     return memory;
 }
 
-/* The kernel provides a huge page in a fraction of the time of its small ones. */
-static void *map_huge_page(void)
-{
-    uint8_t *start = map((size_t)2 * HUGE_PAGE_BYTES, 0);
-    size_t before_bytes = -(uintptr_t)start % HUGE_PAGE_BYTES;
-    uint8_t *page = start + before_bytes;
-    if (before_bytes > 0) {
-        (void)munmap(start, before_bytes);
-    }
-    (void)munmap(page + HUGE_PAGE_BYTES, HUGE_PAGE_BYTES - before_bytes);
-    (void)madvise(page, HUGE_PAGE_BYTES, MADV_HUGEPAGE);
-    (void)madvise(page, HUGE_PAGE_BYTES, MADV_POPULATE_WRITE); // if it has no huge one
-    return page;
-}
-
 /* A new chunk fits a whole number of such blocks, as the next ones are often alike. */
 static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
 {
@@ -79,7 +62,8 @@ static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
     bytes = bytes < CHUNK_BYTES_MIN ? CHUNK_BYTES_MIN : bytes;
     bool is_huge = fifo->may_be_huge && fifo->bytes >= HUGE_FROM_BYTES &&
                    block_bytes <= HUGE_PAGE_BYTES / GAP_SHARE;
-    bytes = bytes > CHUNK_BYTES_MAX || is_huge ? CHUNK_BYTES_MAX : bytes;
+    size_t bytes_max = fifo->may_be_huge ? CHUNK_BYTES_MAX : SMALL_CHUNK_BYTES_MAX;
+    bytes = bytes > bytes_max || is_huge ? bytes_max : bytes;
     struct fifo_chunk *chunk = fifo->spare;
     if (chunk != NULL && chunk->bytes >= sizeof *chunk + block_bytes &&
         chunk->bytes >= bytes / 4) {
@@ -91,7 +75,7 @@ static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
     bytes = is_huge ? HUGE_PAGE_BYTES : round_to_pages(sizeof *chunk + bytes);
     // One call is cheaper than a fault for each page. The first chunk may never fill.
     chunk =
-        is_huge ? map_huge_page() : map(bytes, fifo->newest != NULL ? MAP_POPULATE : 0);
+        is_huge ? huge_take_page() : map(bytes, fifo->newest != NULL ? MAP_POPULATE : 0);
     fifo->bytes += bytes;
     chunk->bytes = bytes;
     return chunk;

@@ -81,42 +81,19 @@ static void remove_spare(struct pages *pages, struct spare_run *spare)
 
 /* ---- regions ------------------------------------------------------------------------- */
 
-/* It can fail only if the process would exceed vm.max_map_count. */
-static void unmap(uint8_t *start, size_t bytes)
-{
-    if (bytes > 0 && munmap(start, bytes) != 0) {
-        alloc_fail();
-    }
-}
-
-/* Mappings grow downwards, so keeping the upper part lets the kernel merge adjacent regions. */
-static uint8_t *map_aligned(void)
-{
-    const int flags = MAP_PRIVATE | MAP_ANONYMOUS;
-    const size_t bytes = 2 * (size_t)REGION_BYTES;
-    // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no descriptor
-    uint8_t *start = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
-    if (start == MAP_FAILED) {
-        alloc_fail();
-    }
-    size_t before = REGION_BYTES - (uintptr_t)start % REGION_BYTES;
-    unmap(start, before);
-    unmap(start + before + REGION_BYTES, REGION_BYTES - before);
-    return start + before;
-}
-
 /* The first region uses small pages, so that a table with few items does not take 2 MiB at once. */
 static void add_region(struct pages *pages, uint32_t size)
 {
     struct page_pool *pool = &pages->pools[size];
     struct page_region *region = alloc_bytes(sizeof *region);
-    *region = (struct page_region){.start = map_aligned(),
-                                   .size = size,
-                                   .is_huge = size == 0 && pool->region_count > 0};
+    bool is_huge = size == 0 && pool->region_count > 0;
+    *region =
+        (struct page_region){.start = is_huge ? huge_take_page() : huge_map_aligned(),
+                             .size = size,
+                             .is_huge = is_huge};
     pool->region_count++;
-    (void)madvise(region->start, REGION_BYTES,
-                  region->is_huge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
-    if (!region->is_huge) {
+    if (!is_huge) {
+        (void)madvise(region->start, REGION_BYTES, MADV_NOHUGEPAGE);
         region->absent_mask = (uint32_t)(((uint64_t)1 << run_count(region)) - 1);
         LIST_INSERT_HEAD(&pool->open, region, links);
         return;
@@ -140,7 +117,9 @@ static void remove_region(struct pages *pages, struct page_region *region)
         LIST_REMOVE(region, links);
     }
     pages->pools[region->size].region_count--;
-    unmap(region->start, REGION_BYTES);
+    if (munmap(region->start, REGION_BYTES) != 0) {
+        alloc_fail(); // the process would exceed vm.max_map_count
+    }
     free(region);
 }
 
