@@ -1,6 +1,6 @@
 /*
  * reports.c - exchanges state reports between the nodes: the digest after each checkpoint, to
- * detect a wrong state (S8), and the size limit of the state (S9).
+ * detect a wrong state (S8), the size limit of the state (S9), and snapshots in progress (S13).
  */
 #include "kv/etcd_quota.h"
 #include "paxos/member_health.h"
@@ -89,8 +89,10 @@ void reports_receive(struct replica *replica, const struct wire_report *report)
         .is_for_disk = report->is_for_disk != 0,
     };
     reports->checkpoints.voters = replica->view.voters;
-    if (checkpoints_note(&reports->checkpoints, report->from, report->slot,
-                         report->state)) {
+    if (report->slot == WIRE_SLOT_SAVING) {
+        reports->peer_saving_ms = replica->now_ms;
+    } else if (checkpoints_note(&reports->checkpoints, report->from, report->slot,
+                                report->state)) {
         halt_outvoted(replica, report->from);
     }
 }
@@ -145,7 +147,10 @@ void reports_flush(struct replica *replica)
     }
     reports->reported_mask &= others_mask(replica); // report again to a node that returns
     bool is_member = config->is_guest == 0 && replica->view.role >= PAXOS_FOLLOWER;
-    if (!is_member || !has_update(replica, report.slot)) {
+    bool reports_saving = saves_is_writing(&replica->saving) &&
+                          mask_has(replica->view.voters, own) &&
+                          replica->now_ms >= reports->saving_ms + CHORES_REPORT_MS;
+    if (!is_member || (!reports_saving && !has_update(replica, report.slot))) {
         return;
     }
     report.bytes_max = reports->limits[own].bytes_max +
@@ -155,6 +160,11 @@ void reports_flush(struct replica *replica)
     reports->reported_slot = report.slot;
     reports->reported_limit = reports->limits[own];
     reports->reported_ms = replica->now_ms;
+    if (reports_saving) {
+        report.slot = WIRE_SLOT_SAVING;
+        send_to_all(replica, &report);
+        reports->saving_ms = replica->now_ms;
+    }
 }
 
 /* ---- queries ---- */

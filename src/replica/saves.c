@@ -6,6 +6,7 @@
  * (wal_set_base()).
  */
 #include "base/check.h"
+#include "base/extremes.h"
 #include "kv/records/save.h"
 #include "limits/memory.h"
 #include "replica/internal.h"
@@ -18,18 +19,26 @@ enum {
     WALK_PER_LOG_BYTE = 3,                 // so that the log does not outgrow the walk
     ORDER_BYTES = 1024 * 1024,             // of one order
     UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024, // the walk waits for the disk
-    KEPT_BYTES_MAX = 8 * 1024 * 1024, // of old values saved by writes; copied in one turn
-    RETRY_MS = 10 * 1000,             // after a full disk
-    RETRY_SOON_MS = 1000,             // ... if a peer or the log is blocked without it
-    HOLD_MS = 30 * 1000,              // after a range was read
-    BACKUPS_MS_MAX = 3600 * 1000,     // for backups that read the same snapshot
-    LOG_PER_STATE = 2, // snapshots then write at most half as much as the log
-    HELD_LOGS = 5,     // the log may grow so many times for a lagging peer
+    RETRY_MS = 10 * 1000,                  // after a full disk
+    RETRY_SOON_MS = 1000,         // ... if a peer or the log is blocked without it
+    HOLD_MS = 30 * 1000,          // after a range was read
+    BACKUPS_MS_MAX = 3600 * 1000, // for backups that read the same snapshot
+    LOG_PER_STATE = 2,            // snapshots then write at most half as much as the log
+    HELD_LOGS = 5,                // the log may grow so many times for a lagging peer
     ABSENT_LOG_BYTES = 1024 * 1024 * 1024, // kept for a member that restarts ...
     ABSENT_LOG_SHARE = 4, // ... and at most this part of the log's disk space
     SEAT_SHARES = 8,      // seat k waits k/8 longer than seat 0
+    TURN_SHARES = 4,      // ... and up to 4/8 more for its turn
     IDLE_MS = 1000,       // without a write, the node is idle
     IDLE_SHARE = 8,       // see idle_log_bytes()
+};
+
+enum {
+    // The log after the last snapshot ends at this many states and snapshot_log_bytes (S1).
+    END_PER_STATE = 6,
+    END_LOGS = 16,
+    ROOM_STEPS = 4096, // the log's room during a snapshot comes in these ...
+    ROOM_STEPS_AHEAD = ROOM_STEPS / 8, // ... and these at its beginning
 };
 
 enum {
@@ -89,13 +98,28 @@ static bool has_log_grown(const struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
     const struct saving *saving = &replica->saving;
-    uint64_t slots = replica->applied - saving->base.slot;
-    if (settings->snapshot_slots > 0 && slots >= settings->snapshot_slots) {
-        return true;
-    }
     uint64_t limit = is_idle(replica) ? idle_log_bytes(replica) : busy_log_bytes(replica);
     limit += limit / SEAT_SHARES * settings->core.seat;
     return settings->snapshot_log_bytes > 0 && saving->log_bytes > limit;
+}
+
+/* True if a snapshot should wait for this node's turn, and the log has room for that (S13). */
+static bool awaits_turn(const struct replica *replica)
+{
+    uint64_t limit = busy_log_bytes(replica);
+    limit += limit / SEAT_SHARES * (replica->settings.core.seat + TURN_SHARES);
+    return replica->chores.delays_snapshot && !is_idle(replica) &&
+           replica->saving.log_bytes <= limit && space_allows_delay(replica);
+}
+
+static bool is_due(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    uint64_t slots_max = replica->settings.snapshot_slots;
+    return saving->is_wanted || saving->is_flawed ||
+           (slots_max > 0 && replica->applied - saving->base.slot >= slots_max) ||
+           ((replica->space.budget.wants_snapshot || has_log_grown(replica)) &&
+            !awaits_turn(replica));
 }
 
 static bool is_time(const struct replica *replica)
@@ -103,9 +127,7 @@ static bool is_time(const struct replica *replica)
     return replica->callbacks.order_snapshot != NULL && !replica->is_stopping &&
            !replica_is_receiving(replica) && !replica_is_behind(replica) &&
            !replica->backlog.is_begun && replica->applied > replica->saving.base.slot &&
-           replica->now_ms >= replica->saving.retry_at_ms &&
-           (replica->saving.is_wanted || replica->saving.is_flawed ||
-            replica->space.budget.wants_snapshot || has_log_grown(replica));
+           replica->now_ms >= replica->saving.retry_at_ms && is_due(replica);
 }
 
 /* ---- the walk ---- */
@@ -117,6 +139,7 @@ static void begin(struct replica *replica)
     saving->is_wanted = false;
     saving->number++;
     saving->begun_ms = replica->now_ms;
+    saving->state_bytes = kv_bytes(replica->kv);
     saving->walked_bytes = 0;
     saving->ordered_bytes = 0;
     saving->log_bytes_at_begin = saving->log_bytes;
@@ -163,13 +186,45 @@ static bool can_walk(const struct saving *saving)
     return saving->stage == SAVE_WALKING && saving->unwritten_bytes < UNWRITTEN_BYTES_MAX;
 }
 
+/*
+ * What the log may grow by during this snapshot, if the volume has room (S1). A third of its room
+ * is left for the next snapshot, which may have to follow at once.
+ */
+static uint64_t find_room_bytes(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    uint64_t end_bytes = smaller(space_log_room(replica),
+                                 END_PER_STATE * saving->state_bytes +
+                                     END_LOGS * replica->settings.snapshot_log_bytes);
+    return minus(end_bytes, saving->log_bytes_at_begin) / 3 * 2;
+}
+
+/*
+ * The log gets its room in step with the snapshot, so that writers who are too fast wait often and
+ * briefly. It gets none unless the ready segments can hold what it may grow by without room: a
+ * per-user quota shows only in segments that cannot be created.
+ */
+static uint64_t find_earned_bytes(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    uint64_t left_bytes =
+        minus(saving->state_bytes, saving->ordered_bytes - saving->unwritten_bytes);
+    if (replica->space.usage.ready_bytes <= left_bytes / WALK_PER_LOG_BYTE) {
+        return 0;
+    }
+    uint64_t left_steps =
+        left_bytes * (ROOM_STEPS - ROOM_STEPS_AHEAD) / larger(saving->state_bytes, 1);
+    return find_room_bytes(replica) / ROOM_STEPS * (ROOM_STEPS - left_steps);
+}
+
 bool saves_is_outrun(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
+    uint64_t grown_bytes = saving->log_bytes - saving->log_bytes_at_begin;
     uint64_t allowed_bytes = replica->settings.snapshot_log_bytes / 2 +
                              saving->ordered_bytes / WALK_PER_LOG_BYTE;
-    return saving->stage == SAVE_WALKING &&
-           saving->log_bytes - saving->log_bytes_at_begin > allowed_bytes;
+    return (saving->stage == SAVE_WALKING || saving->unwritten_bytes > 0) &&
+           grown_bytes > allowed_bytes && grown_bytes > find_earned_bytes(replica);
 }
 
 /* The memory of records that are not written yet, beyond which writes wait. */
@@ -390,7 +445,7 @@ void saves_note_compacted(struct replica *replica)
     space_note_compacted(replica);
 }
 
-static bool is_writing(const struct saving *saving)
+bool saves_is_writing(const struct saving *saving)
 {
     return saving->stage == SAVE_WALKING || saving->stage == SAVE_WRITING;
 }
@@ -407,7 +462,7 @@ static void stop(struct replica *replica)
 
 void saves_abandon(struct replica *replica)
 {
-    if (is_writing(&replica->saving)) {
+    if (saves_is_writing(&replica->saving)) {
         send_order(replica, (struct snapshot_order){.kind = ORDER_ABANDON});
         stop(replica);
     }
@@ -416,7 +471,7 @@ void saves_abandon(struct replica *replica)
 void saves_take_notice(struct replica *replica, const struct snapshot_notice *notice)
 {
     struct saving *saving = &replica->saving;
-    if (!is_writing(saving) || notice->cookie != saving->number) {
+    if (!saves_is_writing(saving) || notice->cookie != saving->number) {
         return;
     }
     if (notice->kind == NOTICE_WRITTEN) {
@@ -447,8 +502,8 @@ void saves_flush(struct replica *replica, bool is_busy)
     size_t bytes = slice_bytes(replica, is_busy);
     if (bytes > 0) {
         walk(replica, bytes);
-    } else if (replica->saving.records.bytes >= KEPT_BYTES_MAX) {
-        send_records(replica);
+    } else if (replica->saving.records.bytes >= ORDER_BYTES) {
+        send_records(replica); // old values that writes have saved
     }
     if (replica->saving.stage == SAVE_DURABLE) {
         compact_log(replica);

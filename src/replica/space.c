@@ -55,6 +55,7 @@ static void limit_log(struct replica *replica)
         .waiting_bytes = find_waiting_bytes(replica),
         .owned_bytes = budget->owned_log_bytes,
         .ready_count = budget->ready_count,
+        .early_count = replica->chores.prepares_early ? 1 : 0,
         .snapshot_bytes = budget->is_short ? budget->snapshot_bytes : 0,
     };
     if (memcmp(&limit, &space->log_limit, sizeof limit) != 0) {
@@ -184,6 +185,21 @@ bool space_fits_snapshot(const struct replica *replica, uint64_t bytes)
     return space->capacity_bytes == 0 ||
            usage->log_bytes + usage->ready_bytes + usage->base_bytes + bytes <=
                space->capacity_bytes;
+}
+
+uint64_t space_log_room(const struct replica *replica)
+{
+    // The log's first and last segments are only partly in use.
+    return minus(replica->space.budget.log_bytes_max,
+                 2 * replica->settings.segment_bytes);
+}
+
+bool space_allows_delay(const struct replica *replica)
+{
+    const struct space *space = &replica->space;
+    return space->capacity_bytes == 0 ||
+           (!is_tight(replica) && space->usage.ready_bytes > 0 &&
+            space->usage.log_bytes < space->budget.log_bytes_max / 3 * 2);
 }
 
 bool space_ends_holds(const struct replica *replica)

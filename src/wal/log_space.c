@@ -244,8 +244,12 @@ static void request_segment(struct log_writer *log)
 {
     uint64_t number = 0;
     if (log->is_helper_busy || log->has_failed || !enforce_limit(log) ||
-        !wal_wants_segment(log->wal, &number) ||
         (log->retry_at_ms > 0 && clock_now_ms() < log->retry_at_ms)) {
+        return;
+    }
+    if (!wal_wants_segment(log->wal, &number) &&
+        !wal_wants_early_segment(log->wal, log->limit.early_count)) {
+        log->retry_at_ms = 0; // the turn of an early segment may end before its retry
         return;
     }
     const struct helper_job job = {.kind = HELPER_PREPARE,

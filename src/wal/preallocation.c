@@ -10,6 +10,8 @@
 // this size of a block on, that costs less than writing the block's zeros in advance.
 enum { LARGE_BLOCK_BYTES = 32 * 1024 };
 
+enum { IN_USE_PART = 8 }; // of a segment; a log that has less needs no early one
+
 enum wal_fill wal_choose_fill(const struct wal *wal)
 {
     return wal->mean_block_bytes >= LARGE_BLOCK_BYTES ? WAL_FILL_ALLOCATE
@@ -25,10 +27,21 @@ static enum wal_fill startup_fill(const struct wal *wal)
     return wal->settings.durability == WAL_NONE ? WAL_FILL_ALLOCATE : WAL_FILL_AT_ONCE;
 }
 
+static uint64_t count_wanted(const struct wal *wal)
+{
+    return larger(wal->settings.ready_segments, wal->ready_wanted);
+}
+
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
 {
     *out_number = wal->segment.number + wal->ready_count + 1;
-    return wal->ready_count < larger(wal->settings.ready_segments, wal->ready_wanted);
+    return wal->ready_count < count_wanted(wal);
+}
+
+bool wal_wants_early_segment(const struct wal *wal, uint64_t count)
+{
+    return wal->segment.offset >= wal->settings.segment_bytes / IN_USE_PART &&
+           wal->ready_count < count_wanted(wal) + count;
 }
 
 void wal_set_limit(struct wal *wal, uint64_t bytes_max, uint64_t ready_count)

@@ -310,6 +310,8 @@ enum wal_fill wal_choose_fill(const struct wal *wal);
  * calls wal_adopt_segment().
  */
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number);
+/* The same for `count` further ones, which only a log that is in use wants. */
+bool wal_wants_early_segment(const struct wal *wal, uint64_t count);
 void wal_adopt_segment(struct wal *wal, uint64_t number);
 
 /* The log's share of the disk (S10). */
@@ -318,6 +320,7 @@ struct wal_limit {
     uint64_t waiting_bytes; // the same while a commit waits for a segment
     uint64_t owned_bytes;   // of all segments, if above those limits
     uint64_t ready_count;   // to keep ready, if above the setting (W9)
+    uint64_t early_count;   // more may be prepared now, in this node's turn (S13)
     // The size of the next snapshot, if the disk is too small for it and the log; else 0.
     uint64_t snapshot_bytes;
 };

@@ -122,6 +122,9 @@ struct wire_snapshot_part {
 // Added to the limit of a disk that other files have filled (S9). Up to 0.9.0 it means no limit.
 #define WIRE_LIMIT_CONFINED ((uint64_t)1 << 62)
 
+// As a report's slot: the sender writes a snapshot (S13). No log reaches it, so 0.9.0 ignores it.
+#define WIRE_SLOT_SAVING (((cs_slot)1 << 60) - 1)
+
 /* A node's report on its state (S8, S9). */
 struct wire_report {
     uint32_t from;

@@ -282,6 +282,38 @@ static void a_log_that_outruns_its_snapshot_waits_but_not_for_ever(void **state)
     nodes_free(&nodes);
 }
 
+/* Writes for `ms`, so that no node is idle. */
+static void keep_writing(struct nodes *nodes, uint32_t leader, uint32_t ms)
+{
+    for (uint32_t i = 0; i < ms / 200; i++) {
+        write_slots(nodes, leader, 1);
+        nodes_run(nodes, 200);
+    }
+}
+
+static void a_snapshot_waits_for_that_of_another_voter_within_bounds(void **state)
+{
+    (void)state;
+    enum { LIMIT_BYTES = 8 * 1000 * 1000 };
+    struct nodes *nodes = nodes_new_saving(3, 0, LIMIT_BYTES);
+    uint32_t leader = nodes_run_until_led(nodes);
+    write_slots(nodes, leader, 1);
+    nodes->node[0].keeper->is_held = true;
+    saves_want(nodes->node[0].replica);
+    keep_writing(nodes, leader, 400);
+    saving_of(nodes, 1)->log_bytes = saving_of(nodes, 2)->log_bytes =
+        LIMIT_BYTES / 8 * 11;
+    keep_writing(nodes, leader, 7000);
+    assert_int_equal(saving_of(nodes, 1)->number + saving_of(nodes, 2)->number, 0);
+    saving_of(nodes, 2)->log_bytes = LIMIT_BYTES / 8 * 15;
+    keep_writing(nodes, leader, 200);
+    assert_int_equal(saving_of(nodes, 2)->number, 1);
+    nodes->node[0].keeper->is_held = false;
+    keep_writing(nodes, leader, 4000);
+    assert_int_equal(saving_of(nodes, 1)->number, 1);
+    nodes_free(&nodes);
+}
+
 /* What the keeper has not written yet is in memory, so the walk waits for it. */
 static void the_walk_waits_for_the_disk(void **state)
 {
@@ -548,11 +580,11 @@ static void the_log_keeps_the_slots_of_an_absent_member_for_a_while(void **state
         write_slots(nodes, leader, 3);
         nodes_run(nodes, is_late ? ABSENCE_MS : 1000);
         saves_want(node->replica);
-        run_until(nodes, leader, SAVE_COMPACTING);
-        const struct wal_base *base = &node->keeper->base;
-        assert_true(base->keep.bytes_max > 0);
-        assert_int_equal(base->keep.slot, is_late ? base->slot : 3);
-        run_until(nodes, leader, SAVE_NONE);
+        nodes_run(nodes, 10);
+        const struct wal_keep *keep = &node->keeper->base.keep; // as last ordered
+        assert_int_equal(node->replica->saving.base.slot, node->replica->applied);
+        assert_true(keep->bytes_max > 0);
+        assert_int_equal(keep->slot, is_late ? node->replica->applied : 3);
     }
     nodes_free(&nodes);
 }
@@ -570,6 +602,7 @@ int main(void)
         cmocka_unit_test(writes_go_on_while_the_state_is_saved),
         cmocka_unit_test(the_walk_waits_for_the_disk),
         cmocka_unit_test(a_log_that_outruns_its_snapshot_waits_but_not_for_ever),
+        cmocka_unit_test(a_snapshot_waits_for_that_of_another_voter_within_bounds),
         cmocka_unit_test(a_deletion_waits_for_the_disk_instead_of_filling_memory),
         cmocka_unit_test(a_stuck_snapshot_is_abandoned_before_it_fills_memory),
         cmocka_unit_test(memory_that_changes_by_itself_ends_the_node),

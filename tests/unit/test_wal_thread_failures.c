@@ -242,6 +242,23 @@ static void prepared_segments_beyond_the_limit_are_removed(void **state)
     assert_int_equal(count, 1);
 }
 
+static void in_its_turn_the_log_prepares_one_segment_more(void **state)
+{
+    struct wal_rig *rig = *state;
+    const struct wal_limit limit = {.bytes = UINT64_MAX,
+                                    .waiting_bytes = UINT64_MAX,
+                                    .early_count = 1};
+    uint32_t count = 0;
+    const struct files_listing listing = {.on_name = count_ready, .context = &count};
+    wal_rig_start(rig);
+    wal_thread_set_limit(rig->thread, &limit);
+    wal_rig_append(rig, 1, 28000);
+    wal_rig_receive_durable(rig);
+    assert_int_equal(wal_thread_stop(&rig->thread), WAL_OK);
+    assert_int_equal(rig->disk.inner.list(rig->disk.inner.context, &listing), 0);
+    assert_int_equal(count, 3);
+}
+
 static void a_helper_without_descriptors_is_asked_again(void **state)
 {
     struct wal_rig *rig = *state;
@@ -424,6 +441,7 @@ int main(void)
         TEST(on_a_full_disk_the_log_goes_on_in_its_own_segments),
         TEST(the_segment_in_reserve_is_owned_but_not_begun),
         TEST(prepared_segments_beyond_the_limit_are_removed),
+        TEST(in_its_turn_the_log_prepares_one_segment_more),
         TEST(a_helper_without_descriptors_is_asked_again),
         TEST(a_log_without_descriptors_waits_for_one),
         TEST(stopping_a_thread_that_waits_for_room_drops_what_was_never_durable),
