@@ -7,10 +7,12 @@ from load import BUILD
 MEMORY = Path("/dev/shm")
 
 
-def on_modelled_disks(cluster: C, sync_ms: float, mb_per_s: int = 0, switch: str = "") -> C:
+def on_modelled_disks(cluster: C, sync_ms: float, mb_per_s: int = 0, switch: str = "", spread: float = 0) -> C:
     """Before a cluster of consens starts, gives each node a disk of raw/modelled_disk.c, with its data in memory.
-    With a switch, a node's disk is slow only while its directory has a file of that name."""
+    With a switch, a node's disk is slow only while its directory has a file of that name.
+    A sync's time varies by the share `spread` in both directions."""
     cluster.home = MEMORY
     cluster.settings |= {"LD_PRELOAD": str(BUILD / "modelled-disk.so"), "DISK_SYNC_US": str(round(sync_ms * 1000)),
-                         "DISK_MB_PER_S": str(mb_per_s)} | ({"DISK_WHILE": switch} if switch else {})
+                         "DISK_SPREAD_US": str(round(sync_ms * spread * 1000)), "DISK_MB_PER_S": str(mb_per_s)}
+    cluster.settings |= {"DISK_WHILE": switch} if switch else {}
     return cluster

@@ -9,6 +9,7 @@ from load import Workload, generate
 
 TRIPS_MS = (0, 1, 2, 10, 40)  # 0 is loopback, without relays
 SYNCS_MS = (0.3, 2, 10, 40)
+SYNC_SPREAD = 0.5  # equal syncs would end on all nodes together, and no get would wait for one
 RATE = 900  # a second. Its puts keep a disk with syncs of 10 ms busy
 LONG_TRIP_MS = 10  # from here on, the wait for a core is negligible, so the builds get their load at once
 PUT_SHARE = 0.1
@@ -40,7 +41,8 @@ class Cell:
     def make_cluster(self, build: Path, relay_us: float) -> Cluster:
         """The relays' own wake-ups take `relay_us` of a round trip."""
         delay_us = max(0, round((self.trip_ms * 1000 - relay_us) / 2))
-        return on_modelled_disks(Distant(build, delay_us) if self.trip_ms else Etcd(build=build), self.sync_ms)
+        cluster = Distant(build, delay_us) if self.trip_ms else Etcd(build=build)
+        return on_modelled_disks(cluster, self.sync_ms, spread=SYNC_SPREAD)
 
     def measure(self, cluster: Cluster, rate: int, seconds: float, seed: int) -> dict[str, float]:
         """The mean has fixed weights, because the share of puts in a short turn varies."""
@@ -49,7 +51,7 @@ class Cell:
         if outcome.report["failed"]:
             raise Failure(f"{self}: requests failed: {outcome.report['results']}")
         get_ms, put_ms = (outcome.report["latency"][kind]["mean_us"] / 1e3 for kind in ("get", "put"))
-        if get_ms < 0.8 * self.trip_ms or put_ms < self.sync_ms:
+        if get_ms < 0.8 * self.trip_ms or put_ms < (1 - SYNC_SPREAD) * self.sync_ms:
             raise Failure(f"{self}: a get took {get_ms:.2f} ms and a put {put_ms:.2f} ms, so a delay is missing")
         return {"mean_ms": (1 - PUT_SHARE) * get_ms + PUT_SHARE * put_ms, "get_ms": get_ms, "put_ms": put_ms,
                 "cores": outcome.cpu_us * outcome.rate / 1e6, "election": int(outcome.has_election)}

@@ -3,6 +3,7 @@
  *
  *   DISK_MB_PER_S  writes share this speed, first come, first served [no limit]
  *   DISK_SYNC_US   a sync ends this long after the writes before it [0]
+ *   DISK_SPREAD_US ... plus or minus a random time up to this [0]
  *   DISK_WHILE     a file: the disk is slow only while it exists [always]
  *
  * The real call runs within the modelled time, so keep the data in memory. The model covers the
@@ -25,6 +26,7 @@ enum { NS_PER_US = 1000, NS_PER_SECOND = 1000000000 };
 
 static uint64_t bytes_per_us; // equals MB/s
 static uint64_t sync_ns;
+static uint64_t spread_ns;
 static const char *switch_path;
 static _Atomic uint64_t busy_until_ns;
 
@@ -48,7 +50,18 @@ __attribute__((constructor)) static void read_settings(void)
 {
     bytes_per_us = read_number("DISK_MB_PER_S");
     sync_ns = read_number("DISK_SYNC_US") * NS_PER_US;
+    spread_ns = read_number("DISK_SPREAD_US") * NS_PER_US;
+    if (spread_ns > sync_ns) {
+        program_fail("DISK_SPREAD_US", "expected at most DISK_SYNC_US");
+    }
     switch_path = find_variable("DISK_WHILE");
+}
+
+/* The clock's nanoseconds are the source of chance, and the golden ratio scatters them. */
+static uint64_t draw_sync_ns(void)
+{
+    const uint64_t chance = stats_now_ns() * 0x9e3779b97f4a7c15 >> 32;
+    return sync_ns - spread_ns + chance % (2 * spread_ns + 1);
 }
 
 /* Queues the bytes behind all earlier ones. Returns when the call may end, or 0 for at once. */
@@ -79,7 +92,7 @@ static void sleep_until(uint64_t end_ns)
 
 static int sync_slowly(long call, int file)
 {
-    const uint64_t end_ns = enqueue(0, sync_ns);
+    const uint64_t end_ns = enqueue(0, draw_sync_ns());
     const long result = syscall(call, file);
     sleep_until(end_ns);
     return (int)result;
@@ -103,7 +116,7 @@ pwritev2(int file, const struct iovec *parts, int count, off_t offset, int flags
     for (int i = 0; i < count; i++) {
         bytes += parts[i].iov_len;
     }
-    const uint64_t end_ns = enqueue(bytes, (flags & RWF_DSYNC) != 0 ? sync_ns : 0);
+    const uint64_t end_ns = enqueue(bytes, (flags & RWF_DSYNC) != 0 ? draw_sync_ns() : 0);
     const long written = syscall(SYS_pwritev2, file, parts, count, (long)offset,
                                  (long)((uint64_t)offset >> 32), flags);
     sleep_until(end_ns);
