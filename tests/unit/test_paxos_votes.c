@@ -112,8 +112,8 @@ static void a_vote_is_sent_only_if_it_is_worthwhile(void **state)
         {TRIP_MS, 48000, 0, false},
         {100 * TRIP_MS, 48000, 0, false}, // the nearest follower counts
         {TRIP_MS, UINT32_MAX, 0, false},
-        {TRIP_MS, 4000, PAXOS_READ_CONFIRMS_VOTES, true},
-        {TRIP_MS, 4001, PAXOS_READ_CONFIRMS_VOTES, false},
+        {TRIP_MS, 6000, PAXOS_READ_CONFIRMS_VOTES, true},
+        {TRIP_MS, 6001, PAXOS_READ_CONFIRMS_VOTES, false},
         {TRIP_MS, FAST_US, OLD_MARK, false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

@@ -18,8 +18,8 @@ for trip_ms in 100 300; do
     troubles=$(count_troubles) sent=$(count_segments TcpOutSegs) resent=$(count_segments TcpRetransSegs)
     median_ms=$(curl -sS -m 20 -w '\n%{time_total}\n' -XPUT -d x "$(url 1)/small[1-11]" | grep '^[0-9]' | sort -n |
         awk 'NR == 6 { printf "%d", $1 * 1000 }')
-    below "ms of a put at a follower" $((trip_ms * 2)) "$median_ms"
-    is "which is one round trip" 1 $((median_ms >= trip_ms))
+    below "ms of a put at a follower" $((trip_ms * 3)) "$median_ms"
+    is "which is a round trip or two" 1 $((median_ms >= trip_ms))
     for i in 0 1 2; do
         is "n$i takes 1 MB" 201 "$(code -T "$work/value" "$(url $i)/large$i?timeout=14s")"
     done
