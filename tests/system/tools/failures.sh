@@ -41,7 +41,7 @@ is_one 2
 for i in {1..50}; do is_one 1; done
 END
 # The stand-in tests need none of the product's programs.
-built=(program build/release/{chaos-preload.so,sim,monitor,client-user,checked-load,lincheck,consens-loadtest} build/loadtest)
+built=(program build/release/{chaos-preload.so,modelled-disk.so,sim,monitor,client-user,checked-load,lincheck,consens-loadtest} build/loadtest)
 make() { command make --no-print-directory "${built[@]/#/--old-file=}" "$@" 2>&1; }
 repeat() { eval "$(sed -n 's/^repeat: //p' <<<"$1" | head -n 1)"; }
 

@@ -59,4 +59,4 @@ touch loadtest/bench/grpc.py # `make check` does not require grpcio
 like 'the benchmark refuses that program' 'no symbols of LTO' "$(LTO=0 ROWS=noise loadtest/bench/main.py measure 2>&1)"
 echo '#!/bin/sh' >loadtest/bench/main.py
 is 'make bench links it again' 1 \
-    "$(LTO=0 build bench LOADTEST= -o build/release/loadtest-library-shared -o build/release/checked-load && has_lto build/consens)"
+    "$(LTO=0 build bench LOADTEST= MODELLED_DISK= -o build/release/loadtest-library-shared -o build/release/checked-load && has_lto build/consens)"
