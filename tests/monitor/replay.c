@@ -192,6 +192,13 @@ static size_t find_next(const uint8_t *data, size_t bytes, size_t at)
     return bytes;
 }
 
+/* A kill can cut a write short. The next life then begins within the bytes that its head names. */
+static bool is_cut_short(const uint8_t *data, size_t bytes, size_t at, size_t end)
+{
+    size_t searched = end + sizeof(struct step_trace_head);
+    return find_next(data, searched < bytes ? searched : bytes, at) < end;
+}
+
 static void replay_bytes(const uint8_t *data,
                          size_t bytes,
                          struct monitor *monitor,
@@ -206,6 +213,7 @@ static void replay_bytes(const uint8_t *data,
         memcpy(&head, data + at, left < sizeof head ? left : sizeof head);
         if (head.magic != STEP_TRACE_MAGIC || left < sizeof head ||
             head.bytes > left - sizeof head ||
+            is_cut_short(data, bytes, at, at + sizeof head + head.bytes) ||
             (head.kind == STEP_TRACE_STEP && !is_alive)) {
             result->torn_records++;
             is_alive = false;

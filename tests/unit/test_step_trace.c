@@ -207,6 +207,20 @@ static void torn_record_is_counted(void **state)
     monitor_destroy(&monitor);
 }
 
+static void the_next_life_is_no_part_of_a_torn_record(void **state)
+{
+    (void)state;
+    (void)live(NO_LIMIT);
+    assert_int_equal(truncate(path, (off_t)file_bytes() - 3), 0);
+    (void)live(NO_LIMIT);
+    struct monitor *monitor = monitor_new();
+    struct replay_result result;
+    replay_file(path, monitor, &result);
+    assert_int_equal(result.torn_records, 1);
+    assert_int_equal(monitor_tally_of(monitor)->lives, 2);
+    monitor_destroy(&monitor);
+}
+
 static void another_build_is_refused(void **state)
 {
     (void)state;
@@ -280,6 +294,7 @@ int main(void)
         WITH_FILE(another_life_is_appended),
         WITH_FILE(limit_ends_a_life),
         WITH_FILE(torn_record_is_counted),
+        WITH_FILE(the_next_life_is_no_part_of_a_torn_record),
         WITH_FILE(another_build_is_refused),
         WITH_FILE(damaged_step_is_refused),
         WITH_FILE(falsified_view_is_found),
