@@ -40,6 +40,7 @@ static const char usage[] =
     "usage: explore [--takeovers N] [--proposals N] [--crashes N] [--doubles N]\n"
     "               [--fetches N] [--ticks N] [--reads N] [--requests N]\n"
     "               [--guests N] [--snapshots N] [--message-entries 1|2]\n"
+    "               [--votes 0|1|2] [--settled 0|1] [--absent 0|1]\n"
     "               [--states-max N]\n"
     "Walks through all orders of them, deliveries and syncs. Exit code 0: no rule\n"
     "is broken; 1: one is, and how is printed; 3: not all states fitted.\n";
@@ -145,9 +146,26 @@ static void enter(void)
     depth_reached = depth > depth_reached ? depth : depth_reached;
 }
 
+/* Node 0 takes over, and all messages and syncs of that arrive. It costs none of the budget. */
+static void settle(void)
+{
+    struct budget budget = world.budget;
+    world.budget =
+        (struct budget){.takeovers = 1, .message_entries = budget.message_entries};
+    struct action actions[ACTIONS_MAX] = {{.kind = ACTION_TAKE_OVER}};
+    do {
+        world_apply(&world, actions[0]);
+    } while (world_list_actions(&world, actions) > 0);
+    CHECK(world.broken == NULL && paxos_view_of(world_core(&world.nodes[0])).can_propose);
+    world.budget = budget;
+}
+
 static bool walk(const struct budget *budget)
 {
     world_begin(&world, budget);
+    if (budget->is_settled) {
+        settle();
+    }
     (void)visit(world_hash(&world));
     enter();
     while (depth > 0 && !is_cut) {
@@ -191,7 +209,10 @@ static bool take_option(struct budget *budget,
                  {"--requests", &budget->requests},
                  {"--guests", &budget->guests},
                  {"--snapshots", &budget->snapshots},
-                 {"--message-entries", &budget->message_entries}};
+                 {"--message-entries", &budget->message_entries},
+                 {"--votes", &budget->votes},
+                 {"--settled", &budget->is_settled},
+                 {"--absent", &budget->absent}};
     char *end = NULL;
     unsigned long long value = strtoull(text, &end, 10);
     if (*text == '\0' || *end != '\0') {
@@ -220,7 +241,8 @@ int main(int argc, char **argv)
             return EXIT_USAGE;
         }
     }
-    if (budget.reads > READS_MAX || budget.takeovers > BALLOTS_MAX ||
+    if (budget.reads > READS_MAX || budget.takeovers > BALLOTS_MAX - budget.is_settled ||
+        budget.votes >= NODES || budget.is_settled > 1 || budget.absent > 1 ||
         budget.message_entries < 1 || budget.message_entries > LETTER_ENTRIES) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;

@@ -93,7 +93,7 @@ uint32_t world_list_actions(const struct small_world *world, struct action *out_
             add(out_actions, &count, ACTION_DELIVER_KEEP, to, place);
         }
     }
-    for (uint32_t at = 0; at < NODES; at++) {
+    for (uint32_t at = 0; at + world->budget.absent < NODES; at++) {
         list_node(world, at, out_actions, &count);
     }
     return count;

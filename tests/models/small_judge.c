@@ -333,6 +333,8 @@ judge_reads(struct small_world *world, uint32_t at, const struct paxos_effects *
         // The floor is kept plus one: 0 is a read that never began.
         require(world, effects->read_ready_slot + 1 >= node->read_floor[id - 1],
                 "I13 a stale read");
+        require(world, effects->read_ready_slot <= world->decided_max,
+                "R9 a read waits for a slot that may never be chosen");
         node->read_done = id;
     }
 }

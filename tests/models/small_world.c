@@ -10,9 +10,10 @@
 
 enum { START_MS = 1000, RESEND_MS = 100, SYNC_US = 100, WINDOW = 2, PAYLOAD_BYTES = 10 };
 enum {
-    ROUNDS_MAX = 12,   // until a node that hears one unhappy voter must have taken over
-    SILENT_MS = 3001,  // M2
-    FIRST_GUEST = 108, // node numbers that the cores give to guests
+    ROUNDS_MAX = 12,    // until a node that hears one unhappy voter must have taken over
+    SILENT_MS = 3001,   // M2
+    VOTE_TRIP_MS = 100, // makes every vote worth sending (A12)
+    FIRST_GUEST = 108,  // node numbers that the cores give to guests
 };
 
 static struct paxos_effects effects; // of the last step
@@ -45,6 +46,12 @@ static struct paxos_id guest_of(uint32_t seat)
 uint32_t world_seat_of(uint32_t node_number)
 {
     return node_number <= NODES ? node_number - 1 : node_number - FIRST_GUEST;
+}
+
+/* The numbers of read requests begin at a quarter of it, and differ between processes (R3). */
+static uint64_t nonce_of(const struct small_node *node)
+{
+    return node->boot << 16;
 }
 
 /* A message that the member of another seat could have written. */
@@ -237,7 +244,7 @@ static void open_gate(struct small_world *world, uint32_t at)
         message.hello_reply.author_incarnation = message.from_incarnation;
         message.hello_reply.author_cluster_id = message.cluster_id;
         message.hello_reply.about_boot = node->boot;
-        message.hello_reply.about_nonce = node->boot;
+        message.hello_reply.about_nonce = nonce_of(node);
         message.hello_reply.known_incarnation = node->incarnation;
         if (seat != at) {
             receive(world, at, &message);
@@ -297,7 +304,7 @@ static void start_node(struct small_world *world, uint32_t at)
                                       .incarnation = node->incarnation,
                                       .fresh_cluster_id = {.high = 99, .low = 1},
                                       .boot = node->boot,
-                                      .nonce = node->boot,
+                                      .nonce = nonce_of(node),
                                       .seed = 1,
                                       .now_ms = node->now_ms,
                                       .heartbeat_ms = 50,
@@ -310,6 +317,7 @@ static void start_node(struct small_world *world, uint32_t at)
                                       .ring_bytes = 1000 * 1000,
                                       .message_entries = world->budget.message_entries,
                                       .message_bytes = 1000 * 1000};
+    settings.vote_trip_ms = world->budget.votes > 0 ? VOTE_TRIP_MS : 0;
     CHECK(paxos_core_bytes(&settings) <= CORE_BYTES);
     struct paxos_recovered recovered = recover(node);
     if (node->disk.snapshot.slot != 0) {
@@ -435,7 +443,7 @@ static void name_guest(struct small_world *world, uint32_t at, uint32_t guest)
         struct paxos_message message = make_message(world, PAXOS_MEMBERS, others[i], at);
         message.members.config = *paxos_config_of(world_core(node));
         message.members.config.is_guest = others[i] == guest;
-        message.members.answers = node->boot;
+        message.members.answers = nonce_of(node);
         message.boot = world->nodes[others[i]].boot;
         message.from_incarnation = world->nodes[others[i]].incarnation;
         receive(world, at, &message);
@@ -448,13 +456,17 @@ static void name_guest(struct small_world *world, uint32_t at, uint32_t guest)
 
 static void propose(struct small_world *world, uint32_t at)
 {
+    uint32_t waiting = 1u << (at + 1) % NODES;
+    if (world->budget.votes == 2) {
+        waiting |= 1u << (at + 2) % NODES;
+    }
     world->proposed++;
     step(world, at,
          (struct paxos_event){.type = PAXOS_EVENT_PROPOSE,
                               .entry = {.payload_bytes = PAYLOAD_BYTES,
                                         .type = PAXOS_ENTRY_BATCH,
                                         .digest = {.high = 1, .low = world->proposed}},
-                              .waiting_seats = 1u << (at + 1) % NODES});
+                              .waiting_seats = waiting});
 }
 
 static uint64_t write_record(struct small_world *world, uint32_t at)

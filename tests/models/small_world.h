@@ -24,7 +24,7 @@ enum {
     UNDER_WAY_MAX = 64,
     BALLOTS_MAX = 8,
     READS_MAX = 4,
-    CORE_BYTES = 21 * 1024,
+    CORE_BYTES = 22 * 1024,
     ACTIONS_MAX = 200,
 };
 
@@ -41,6 +41,9 @@ struct budget {
     uint8_t guests;          // directories that turn out to be a copy, or are empty (M1)
     uint8_t snapshots;       // nodes that start again with the snapshot of another (S6)
     uint8_t message_entries; // not a budget: entries of one message, 1 or 2
+    uint8_t votes; // not a budget: followers that get the leader's vote (A12), 0 to 2
+    uint8_t is_settled; // not a budget: the walk begins once all nodes follow node 0
+    uint8_t absent;     // not a budget: 1 if the last node takes no part in the walk
 };
 
 /* One message with its entries. Equal ones are kept once: a world names them by number. */
