@@ -23,7 +23,7 @@
  *   Applying: a node answers once it has applied the slot; it waits, so only the slot counts.
  *   Acknowledged is whatever any node has ever known decided: the most that can be.
  * Not modelled: the change of epochs (not built); more than three voters, changes of members and
- * abstention, which tests/scenarios has.
+ * abstention, which tests/scenarios has. Only leaders decide here: m9_votes.pml adds A12 and R9.
  *
  * State counts: tests/models/README.md.
  */
