@@ -25,6 +25,7 @@ SWITCH = "slow"  # the file that makes a modelled disk slow
 STOP_S, BULK_S = 0.3, 30  # the load generator's timeline then has intervals of 100 ms
 BULK_ROOM_BYTES = 8 << 30  # more than capacity.md asks for writing without pauses
 WARMUP_S = 1
+FILLED_RATE = 100
 TIMEOUT = "30s"
 SERVED_MIN = 0.95  # of the offered load. Below it, a percentile would only measure the length of the turn
 REWRITTEN = 0.95  # of the keys. consens takes a snapshot once its log has twice the size of the data
@@ -35,7 +36,9 @@ Figures = dict[str, float]
 
 
 def fill(cluster: Cluster, workload: Workload) -> None:
-    generate(cluster, replace(workload, mix="put", clients=256), 0.1, "--preload", "--timeout", TIMEOUT, warmup_s=0)
+    """A slow load follows the preload: at full speed, even a short one could make a snapshot due."""
+    generate(cluster, replace(workload, mix="put", clients=256), 0.1, "--preload", "--rate", FILLED_RATE,
+             "--timeout", TIMEOUT, warmup_s=0)
 
 
 def bring_snapshot_near(cluster: Cluster, workload: Workload) -> None:
