@@ -38,7 +38,7 @@ struct helper_job {
     enum helper_job_kind kind;
     // Of the wanted segment, or 0. REMOVE first tries to reuse an obsolete one for it.
     uint64_t number;
-    enum wal_fill fill;
+    struct wal_fill fill;
     struct wal_old_files old; // REMOVE: for wal_shrink_old_files()
     uint64_t step_bytes;
 };

@@ -12,19 +12,29 @@ enum { LARGE_BLOCK_BYTES = 32 * 1024 };
 
 enum { IN_USE_PART = 8 }; // of a segment; a log that has less needs no early one
 
-enum wal_fill wal_choose_fill(const struct wal *wal)
+// A busy disk serves the log's blocks and the zeros in turns. With smaller steps, the log would
+// overtake its preparation and stop, and the helper would never get to the obsolete files (W8).
+enum { STEP_BLOCKS = 2, STEP_BYTES_MAX = 8 * 1024 * 1024 };
+
+struct wal_fill wal_choose_fill(const struct wal *wal)
 {
-    return wal->mean_block_bytes >= LARGE_BLOCK_BYTES ? WAL_FILL_ALLOCATE
-                                                      : WAL_FILL_IN_STEPS;
+    uint64_t step_bytes = smaller(STEP_BLOCKS * wal->mean_block_bytes, STEP_BYTES_MAX);
+    return (struct wal_fill){
+        .kind = wal->mean_block_bytes >= LARGE_BLOCK_BYTES ? WAL_FILL_ALLOCATE
+                                                           : WAL_FILL_ZEROS,
+        .step_bytes = (size_t)step_bytes / FILES_ALIGN_BYTES * FILES_ALIGN_BYTES,
+    };
 }
 
 /* Zeros only make syncs cheaper, so a log that does not sync starts without them. */
-static enum wal_fill startup_fill(const struct wal *wal)
+static struct wal_fill startup_fill(const struct wal *wal)
 {
-    if (wal->settings.is_sparse) {
-        return WAL_FILL_SPARSE;
-    }
-    return wal->settings.durability == WAL_NONE ? WAL_FILL_ALLOCATE : WAL_FILL_AT_ONCE;
+    return (struct wal_fill){
+        .kind = wal->settings.is_sparse                ? WAL_FILL_SPARSE
+                : wal->settings.durability == WAL_NONE ? WAL_FILL_ALLOCATE
+                                                       : WAL_FILL_ZEROS,
+        .step_bytes = SEGMENT_CHUNK_BYTES, // no commit waits for the disk
+    };
 }
 
 static uint64_t count_wanted(const struct wal *wal)

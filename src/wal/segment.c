@@ -33,6 +33,7 @@
 #include "fs/pages.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/text.h"
 
 #include <errno.h>
@@ -160,14 +161,16 @@ uint8_t *segment_alloc_bulk(size_t bytes)
     return memory;
 }
 
-static int
-fill_with_zeros(const struct files *files, int handle, uint64_t bytes, enum wal_fill fill)
+static int fill_with_zeros(const struct files *files,
+                           int handle,
+                           uint64_t bytes,
+                           struct wal_fill fill)
 {
-    size_t step_bytes = fill == WAL_FILL_AT_ONCE ? SEGMENT_CHUNK_BYTES : FILES_STEP_BYTES;
-    uint64_t from = fill == WAL_FILL_SPARSE ? bytes - FILES_ALIGN_BYTES : 0;
+    size_t step_bytes = larger(fill.step_bytes, FILES_STEP_BYTES);
+    uint64_t from = fill.kind == WAL_FILL_SPARSE ? bytes - FILES_ALIGN_BYTES : 0;
     size_t chunk = bytes < step_bytes ? (size_t)bytes : step_bytes;
     uint8_t *zeros = segment_alloc_bulk(
-        bytes < SEGMENT_CHUNK_BYTES ? step_bytes : SEGMENT_CHUNK_BYTES);
+        bytes < SEGMENT_CHUNK_BYTES ? chunk : larger(chunk, SEGMENT_CHUNK_BYTES));
     memset(zeros, 0, chunk);
     int error = 0;
     for (uint64_t at = from; at < bytes && error == 0;) {
@@ -215,10 +218,12 @@ static int make_file(const struct files *files, const char *name, uint64_t bytes
 }
 
 /* Reserves the file's space, syncs and closes it. Returns 0 or an errno. */
-static int
-fill_and_close(const struct files *files, int handle, uint64_t bytes, enum wal_fill fill)
+static int fill_and_close(const struct files *files,
+                          int handle,
+                          uint64_t bytes,
+                          struct wal_fill fill)
 {
-    int error = fill == WAL_FILL_ALLOCATE
+    int error = fill.kind == WAL_FILL_ALLOCATE
                     ? -files->allocate(files->context, handle, bytes)
                     : EOPNOTSUPP;
     if (error == EOPNOTSUPP) {
@@ -246,7 +251,7 @@ static void explain_full(int error, uint64_t bytes, char *out_error, size_t erro
 enum wal_status segment_prepare(const struct files *files,
                                 uint64_t bytes,
                                 uint64_t number,
-                                enum wal_fill fill,
+                                struct wal_fill fill,
                                 char *out_error,
                                 size_t error_bytes)
 {
@@ -300,7 +305,7 @@ int segment_wipe(const struct files *files, const char *name, uint64_t bytes)
         (void)files->close_file(files->context, handle);
         return EBUSY;
     }
-    return fill_and_close(files, handle, (uint64_t)size, WAL_FILL_IN_STEPS);
+    return fill_and_close(files, handle, (uint64_t)size, (struct wal_fill){0});
 }
 
 /* ---- reading ----------------------------------------------------------------------- */

@@ -79,7 +79,7 @@ enum wal_status segment_classify_error(int error);
 enum wal_status segment_prepare(const struct files *files,
                                 uint64_t bytes,
                                 uint64_t number,
-                                enum wal_fill fill,
+                                struct wal_fill fill,
                                 char *out_error,
                                 size_t error_bytes);
 

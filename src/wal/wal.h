@@ -294,15 +294,17 @@ uint64_t wal_snapshot_bytes(const struct wal *wal);
 /* ---- preallocated segments --------------------------------------------------------- */
 
 /* How a new segment gets its space. Afterwards it reads as zeros in every case (W6). */
-enum wal_fill {
-    WAL_FILL_AT_ONCE,  // writes zeros with large calls: no commit waits for the disk
-    WAL_FILL_IN_STEPS, // writes zeros with small calls
-    WAL_FILL_ALLOCATE, // writes nothing if the file system can do without; else IN_STEPS
-    WAL_FILL_SPARSE,   // writes only the last page, and reserves no space
+struct wal_fill {
+    enum {
+        WAL_FILL_ZEROS,    // writes them
+        WAL_FILL_ALLOCATE, // writes nothing if the file system can do without; else ZEROS
+        WAL_FILL_SPARSE,   // writes only the last page, and reserves no space
+    } kind;
+    size_t step_bytes; // of one write of zeros, if above FILES_STEP_BYTES
 };
 
 /* The cheapest way for a running log, judged by the size of its recent blocks. */
-enum wal_fill wal_choose_fill(const struct wal *wal);
+struct wal_fill wal_choose_fill(const struct wal *wal);
 
 /*
  * segment_prepare() creates the wanted segment, which may take long. It touches only files that the

@@ -183,7 +183,7 @@ static enum wal_status prepare(struct run *run)
     if (!wal_wants_segment(run->wal, &number)) {
         return WAL_OK;
     }
-    enum wal_fill fill = number % 2 == 0 ? WAL_FILL_ALLOCATE : WAL_FILL_IN_STEPS;
+    struct wal_fill fill = {.kind = number % 2 == 0 ? WAL_FILL_ALLOCATE : WAL_FILL_ZEROS};
     enum wal_status status =
         wal_prepare_segment(&run->files, &run->settings, number, fill);
     if (status == WAL_OK) {

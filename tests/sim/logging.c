@@ -409,9 +409,9 @@ void logging_segment_done(struct world *world, struct node *node, uint64_t prepa
                              random_below(&world->fault_random, CALLS_OF_A_SEGMENT));
     }
     // Blocks are small here, so the log would seldom choose to allocate.
-    enum wal_fill fill = (world->seed + log->segment_number) % 2 == 0
-                             ? WAL_FILL_ALLOCATE
-                             : wal_choose_fill(log->wal);
+    struct wal_fill fill = (world->seed + log->segment_number) % 2 == 0
+                               ? (struct wal_fill){.kind = WAL_FILL_ALLOCATE}
+                               : wal_choose_fill(log->wal);
     enum wal_status status =
         wal_prepare_segment(&node->files, &settings, log->segment_number, fill);
     if (status == WAL_FULL) {

@@ -34,7 +34,7 @@ static inline void wal_pack_record(struct cs_buffer *out,
 static inline enum wal_status wal_prepare_segment(const struct files *files,
                                                   const struct wal_settings *settings,
                                                   uint64_t number,
-                                                  enum wal_fill fill)
+                                                  struct wal_fill fill)
 {
     char error[ERROR_BYTES] = "";
     return segment_prepare(files, settings->segment_bytes, number, fill, error,

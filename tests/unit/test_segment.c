@@ -16,7 +16,7 @@ enum { BYTES = 64 * 1024, PAGE = 4096 };
 struct fixture {
     struct sim_disk *disk;
     struct files files;
-    enum wal_fill fill;
+    struct wal_fill fill;
     char error[256];
 };
 
@@ -136,7 +136,7 @@ static void a_prepared_segment_is_zeros_and_durable(void **state)
 static void allocation_writes_nothing_unless_it_is_unsupported(void **state)
 {
     struct fixture *fixture = *state;
-    fixture->fill = WAL_FILL_ALLOCATE;
+    fixture->fill.kind = WAL_FILL_ALLOCATE;
     for (uint64_t seed = 0; seed < 8; seed++) {
         sim_disk_reset(fixture->disk, seed);
         a_prepared_segment_is_zeros_and_durable(state);

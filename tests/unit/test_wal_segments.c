@@ -69,6 +69,22 @@ static void zeros_are_written_only_for_small_blocks(void **state)
     log_fixture_assert_log(fixture, 9);
 }
 
+static void zeros_are_written_in_larger_steps_than_the_log(void **state)
+{
+    enum { BLOCK_BYTES = 500 * 1000, BYTES = 4 * 1024 * 1024 };
+    struct log_fixture *fixture = *state;
+    log_fixture_open(fixture);
+    fixture->settings.segment_bytes = BYTES;
+    fixture->wal->mean_block_bytes = BLOCK_BYTES;
+    sim_disk_fail_next(fixture->disk, SIM_DISK_ALLOCATE, 0, EOPNOTSUPP);
+    uint64_t writes = sim_disk_counters_of(fixture->disk).writes;
+    assert_int_equal(wal_prepare_segment(&fixture->files, &fixture->settings, 9,
+                                         wal_choose_fill(fixture->wal)),
+                     WAL_OK);
+    assert_int_equal(sim_disk_counters_of(fixture->disk).writes - writes,
+                     BYTES / (2 * BLOCK_BYTES) + 1);
+}
+
 static void a_helper_is_waited_for_and_a_full_disk_is_told_before(void **state)
 {
     struct log_fixture *fixture = *state;
@@ -508,6 +524,7 @@ int main(void)
         TEST(a_log_goes_on_over_many_segments),
         TEST(a_helper_is_waited_for_and_a_full_disk_is_told_before),
         TEST(zeros_are_written_only_for_small_blocks),
+        TEST(zeros_are_written_in_larger_steps_than_the_log),
         TEST(removed_ready_segments_are_made_anew),
         TEST(a_full_disk_refuses_commits_and_recovers_by_itself),
         TEST(a_full_disk_is_no_reason_not_to_start),
