@@ -13,6 +13,8 @@
 // Those releases read the lowest two bits, so the slot in a notice is above them.
 enum { NOTICE_SHIFT = 2 };
 
+enum { SERIES_SAMPLES = 256 }; // a route can become longer while its connection lasts
+
 /* ---- round trips (E9) ---- */
 
 uint32_t round_trips_patience_ms(uint32_t round_trip_ms)
@@ -47,6 +49,9 @@ void round_trips_begin_round(struct paxos_core *core, uint32_t seat)
 /* A queue delays each reply; a lost packet or a pause delays only one. So it takes two in a row. */
 static void measure_queue(struct peer_link *link, uint32_t sample_ms)
 {
+    if (link->sample_count % SERIES_SAMPLES == 0 || sample_ms < link->recent_ms) {
+        link->recent_ms = sample_ms;
+    }
     if (link->sample_count++ == 0 || sample_ms < link->shortest_ms) {
         link->shortest_ms = sample_ms;
     }

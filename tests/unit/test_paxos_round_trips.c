@@ -105,6 +105,19 @@ static void a_far_leader_is_kept_and_its_round_trip_is_known(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+static void a_short_round_trip_outlasts_a_queue_but_not_a_longer_route(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    world.trip_ms = 20;
+    run(&world, 2000);
+    assert_int_equal(world.rig.core->peers[LEADER].link.recent_ms, 1);
+    run(&world, 15000);
+    assert_int_equal(world.rig.core->peers[LEADER].link.recent_ms, 20);
+    paxos_rig_fini(&world.rig);
+}
+
 static void a_silent_leader_is_missed_after_four_round_trips_or_one_round(void **state)
 {
     (void)state;
@@ -416,6 +429,7 @@ static void the_reply_to_an_earlier_releases_mtu_test_bypasses_the_entries(void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_short_round_trip_outlasts_a_queue_but_not_a_longer_route),
         cmocka_unit_test(a_link_with_a_queue_may_delay_a_reply_much_longer),
         cmocka_unit_test(failover_is_quick_again_once_the_queue_is_empty),
         cmocka_unit_test(the_reply_to_an_earlier_releases_mtu_test_bypasses_the_entries),

@@ -13,7 +13,7 @@ enum { WRITER = 1, OTHER = 2, TRIP_MS = 12, FAST_US = 300, OLD_MARK = 1 };
 
 static void set_link(struct paxos_rig *rig, uint32_t seat, uint32_t trip_ms, uint32_t us)
 {
-    rig->core->peers[seat].link.shortest_ms = trip_ms;
+    rig->core->peers[seat].link.recent_ms = trip_ms;
     rig->core->peers[seat].reply.disk_us = us;
 }
 
