@@ -3,12 +3,12 @@
 #include "base/duration.h"
 #include "base/entropy.h"
 #include "base/limits.h"
+#include "base/offset.h"
 #include "base/size.h"
 #include "config/address.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -267,77 +267,82 @@ struct flag {
     bool (*read)(struct parser *parser, const char *value);
 };
 
-#define AT(member) offsetof(struct plan, member)
-
 // clang-format off
+#define AT(member, type) OFFSET_OF(struct plan, member, type)
+#define U32(member)      FLAG_U32, AT(member, uint32_t)
+#define U64(member)      FLAG_U64, AT(member, uint64_t)
+#define DURATION(member) FLAG_DURATION, AT(member, uint64_t)
+#define TEXT(member)     FLAG_TEXT, AT(member, const char *)
+#define SWITCH(member)   FLAG_SWITCH, AT(member, bool)
+
 static const struct flag flags[] = {
     {"endpoints", "LIST", "tcp://HOST:PORT,... (ZeroMQ) or http[s]://HOST:PORT,...",
      FLAG_CUSTOM, 0, 0, 0, read_endpoints},
     {"protocol", "NAME", "zeromq, http, or etcd's API: etcd (JSON), grpc [by endpoint]",
      FLAG_CUSTOM, 0, 0, 0, read_protocol},
     {"token-file", "FILE", "a file with the token for a secure cluster [CONSENS_TOKEN]",
-     FLAG_TEXT, AT(token_file), 0, 0, NULL},
+     TEXT(token_file), 0, 0, NULL},
     {"ca", "FILE", "the cluster's ca.pem [CONSENS_CA]",
-     FLAG_TEXT, AT(ca_file), 0, 0, NULL},
+     TEXT(ca_file), 0, 0, NULL},
     {"cert", "FILE", "a client certificate for https:// endpoints",
-     FLAG_TEXT, AT(certificate_file), 0, 0, NULL},
-    {"key", "FILE", "its private key", FLAG_TEXT, AT(key_file), 0, 0, NULL},
+     TEXT(certificate_file), 0, 0, NULL},
+    {"key", "FILE", "its private key", TEXT(key_file), 0, 0, NULL},
     {"clients", "N", "concurrent clients, one message in flight each [1]",
-     FLAG_U32, AT(clients), 1, PLAN_CLIENTS_MAX, NULL},
+     U32(clients), 1, PLAN_CLIENTS_MAX, NULL},
     {"batch", "N", "operations per message, ZeroMQ only [1]",
-     FLAG_U32, AT(batch), 1, PLAN_BATCH_MAX, NULL},
+     U32(batch), 1, PLAN_BATCH_MAX, NULL},
     {"threads", "N", "load generator threads [1]",
-     FLAG_U32, AT(threads), 1, PLAN_THREADS_MAX, NULL},
+     U32(threads), 1, PLAN_THREADS_MAX, NULL},
     {"connections", "N", "ZeroMQ, gRPC: shared by the clients [one per endpoint]",
-     FLAG_U32, AT(connections), 1, PLAN_CLIENTS_MAX, NULL},
+     U32(connections), 1, PLAN_CLIENTS_MAX, NULL},
     {"watchers", "N", "gRPC: watch streams that must receive each put [0]",
-     FLAG_U32, AT(watchers), 0, PLAN_CLIENTS_MAX, NULL},
+     U32(watchers), 0, PLAN_CLIENTS_MAX, NULL},
     {"rate", "N", "open loop: operations per second, timed from when each is due",
-     FLAG_U64, AT(rate), 1, UINT64_C(100000000), NULL},
+     U64(rate), 1, UINT64_C(100000000), NULL},
     {"duration", "TIME", "length of the measurement: 500ms, 1.5s, 2m30s [10s]",
-     FLAG_DURATION, AT(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
+     DURATION(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
     {"warmup", "TIME", "unmeasured load before the measurement [1s]",
-     FLAG_DURATION, AT(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
+     DURATION(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
     {"timeout", "TIME", "fail an operation that gets no response in this time [5s]",
-     FLAG_DURATION, AT(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
+     DURATION(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
     {"mix", "LIST", "shares of put, get, local, delete, cas, list, connect [put]",
      FLAG_CUSTOM, 0, 0, 0, read_mix},
     {"value-size", "N", "value size, such as 100 or 4Ki, or MIN..MAX [100]",
      FLAG_CUSTOM, 0, 0, 0, read_sizes},
     {"keys", "N", "number of keys [1000]",
-     FLAG_U64, AT(key_count), 1, PLAN_KEYS_MAX, NULL},
+     U64(key_count), 1, PLAN_KEYS_MAX, NULL},
     {"distribution", "NAME", "key distribution: uniform, zipf or zipf:EXPONENT [uniform]",
      FLAG_CUSTOM, 0, 0, 0, read_distribution},
     {"prefix", "TEXT", "key prefix [bench-; a unique one with --check]",
      FLAG_CUSTOM, 0, 0, 0, read_prefix},
     {"preload", NULL, "write every key once before the start",
-     FLAG_SWITCH, AT(must_preload), 0, 0, NULL},
+     SWITCH(must_preload), 0, 0, NULL},
     {"seed", "N", "seed for keys, values, mix and faults [random, printed]",
-     FLAG_U64, AT(seed), 0, UINT64_MAX, NULL},
+     U64(seed), 0, UINT64_MAX, NULL},
     {"check", NULL, "record the history; exit 1 unless it is linearizable",
-     FLAG_SWITCH, AT(must_check), 0, 0, NULL},
+     SWITCH(must_check), 0, 0, NULL},
     {"history", "FILE", "save the history of --check to this file",
-     FLAG_TEXT, AT(history_path), 0, 0, NULL},
+     TEXT(history_path), 0, 0, NULL},
     {"local", "N", "start a local cluster of N nodes for the run",
-     FLAG_U32, AT(local_nodes), 1, PLAN_NODES_MAX, NULL},
+     U32(local_nodes), 1, PLAN_NODES_MAX, NULL},
     {"secure", NULL, "give the local cluster a secret: HTTPS and CURVE",
-     FLAG_SWITCH, AT(is_secure), 0, 0, NULL},
+     SWITCH(is_secure), 0, 0, NULL},
     {"program", "FILE", "the consens binary for --local [build/consens]",
-     FLAG_TEXT, AT(program), 0, 0, NULL},
+     TEXT(program), 0, 0, NULL},
     {"nemesis", "LIST", "faults to inject in turn, with --local: kill, pause, partition",
      FLAG_CUSTOM, 0, 0, 0, read_faults},
     {"fault-every", "TIME", "pause from the end of one fault to the next [2s]",
-     FLAG_DURATION, AT(fault_every_ms), 100, 3600 * UINT64_C(1000), NULL},
+     DURATION(fault_every_ms), 100, 3600 * UINT64_C(1000), NULL},
     {"fault-hold", "TIME", "how long a fault lasts [1s]",
-     FLAG_DURATION, AT(fault_hold_ms), 10, 3600 * UINT64_C(1000), NULL},
+     DURATION(fault_hold_ms), 10, 3600 * UINT64_C(1000), NULL},
     {"pids", "LIST", "server process ids: report their CPU and memory use",
      FLAG_CUSTOM, 0, 0, 0, read_pids},
     {"json", "FILE", "write the report as JSON (- is standard output)",
-     FLAG_TEXT, AT(json_path), 0, 0, NULL},
+     TEXT(json_path), 0, 0, NULL},
     {"html", "FILE", "write the report as an HTML page with plots",
-     FLAG_TEXT, AT(html_path), 0, 0, NULL},
-    {"label", "TEXT", "title of the report", FLAG_TEXT, AT(label), 0, 0, NULL},
-    {"quiet", NULL, "do not print progress", FLAG_SWITCH, AT(is_quiet), 0, 0, NULL},
+     TEXT(html_path), 0, 0, NULL},
+    {"label", "TEXT", "title of the report", TEXT(label), 0, 0, NULL},
+    {"quiet", NULL, "do not print progress", SWITCH(is_quiet), 0, 0, NULL},
 };
 // clang-format on
 

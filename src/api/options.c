@@ -1,6 +1,7 @@
 #include "api/options.h"
 
 #include "base/limits.h"
+#include "base/offset.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,11 +28,7 @@ struct entry {
 };
 
 // clang-format off
-// The offset of a field. It does not compile if the field has another type.
-// NOLINTBEGIN(bugprone-macro-parentheses)
-#define AT(field, type) \
-    _Generic((struct request){0}.field, type: offsetof(struct request, field))
-// NOLINTEND(bugprone-macro-parentheses)
+#define AT(field, type)              OFFSET_OF(struct request, field, type)
 #define COLUMN_NUMBER(field)         STORE_NUMBER, AT(field, uint64_t), 0
 #define COLUMN_OPTIONAL(field, flag) STORE_OPTIONAL, AT(field, uint64_t), AT(flag, bool)
 #define COLUMN_TEXT(field)           STORE_TEXT, AT(field, struct cs_view), 0

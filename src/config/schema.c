@@ -2,16 +2,15 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/offset.h"
 #include "config/names.h"
 
-#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
     PATH_BYTES = 640, // enough for known paths; others are truncated
     CHILDREN_MAX = 32,
-    NAME_MAX_BYTES = SETTINGS_NAME_BYTES - 1,
     NODE_DEPTH = 2, // cluster/node/NAME
 };
 
@@ -22,98 +21,68 @@ enum {
 static const char NODE_PREFIX[] = "cluster/node/*/";
 static const char NODE_SHOWN[] = "cluster/node/NAME";
 
-#define AT(field)      offsetof(struct settings, field)
-#define AT_NODE(field) offsetof(struct settings_node, field)
-#define ADDRESS                                                                          \
-    {                                                                                    \
-        .type = VALUE_ADDRESS                                                            \
-    }
-#define ENDPOINT                                                                         \
-    {                                                                                    \
-        .type = VALUE_ENDPOINT                                                           \
-    }
-#define PATH                                                                             \
-    {                                                                                    \
-        VALUE_TEXT, 0, SETTINGS_PATH_BYTES - 1, 0                                        \
-    }
+// clang-format off
+// Each macro gives a field's offset and its rule. store() copies bytes, so the types must agree.
+#define AT(field, type)   OFFSET_OF(struct settings, field, type)
+#define CAPACITY(field)   (sizeof(((struct settings *)NULL)->field) - 1)
+#define TEXT(field)       AT(field, char *), {VALUE_TEXT, 0, CAPACITY(field), 0}
+#define FLAG(field)       AT(field, bool), {VALUE_BOOL, 0, 1, 0}
+#define COUNT(field, min, max)  AT(field, uint32_t), {VALUE_COUNT, min, max, 0}
+#define BYTES(field, min, max)  BLOCKS(field, min, max, 0)
+#define BLOCKS(field, min, max, block) AT(field, uint64_t), {VALUE_BYTES, min, max, block}
+#define MEMORY(field, min)      AT(field, uint64_t), {VALUE_MEMORY, min, UINT64_MAX, 0}
+#define MILLIS(field, min, max) AT(field, uint64_t), {VALUE_DURATION, min, max, 0}
+#define LEVEL(field)      AT(field, uint32_t), {.type = VALUE_LEVEL}
+#define JOIN              AT(is_join, bool), {VALUE_JOIN, 0, CAPACITY(join_url), 0}
+#define DURABILITY(min, max) AT(log_durability, uint32_t), {VALUE_DURABILITY, min, max, 0}
+#define OF_NODE(field, TYPE) \
+    OFFSET_OF(struct settings_node, field, char *), {.type = VALUE_##TYPE}
 
 // Sorted by section, so that `consens config show` prints each section once. config/consens.cfg
 // documents the keys.
 static const struct schema_key KEYS[] = {
-    {"cluster/name", AT(cluster_name), {VALUE_TEXT, 0, NAME_MAX_BYTES, 0}, "consens"},
-    {"cluster/realm", AT(realm), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
-    {"cluster/max-level", AT(level_max), {VALUE_COUNT, 1, 255, 0}, ""},
-    {"cluster/secret", AT(secret), PATH, ""},
-    {"cluster/insecure", AT(is_insecure), {VALUE_BOOL, 0, 1, 0}, "0"},
-    {"cluster/node/*/http", AT_NODE(http), ADDRESS, "127.0.0.1:3000"},
-    {"cluster/node/*/http-advertise",
-     AT_NODE(http_advertise),
-     {.type = VALUE_ADVERTISED_URL},
-     ""},
-    {"cluster/node/*/peer", AT_NODE(peer), ENDPOINT, NULL},
-    {"cluster/node/*/peer-advertise", AT_NODE(peer_advertise), ENDPOINT, NULL},
-    {"cluster/node/*/client", AT_NODE(client), ENDPOINT, NULL},
+    {"cluster/name", TEXT(cluster_name), "consens"},
+    {"cluster/realm", TEXT(realm), ""},
+    {"cluster/max-level", COUNT(level_max, 1, 255), ""},
+    {"cluster/secret", TEXT(secret), ""},
+    {"cluster/insecure", FLAG(is_insecure), "0"},
+    {"cluster/node/*/http", OF_NODE(http, ADDRESS), "127.0.0.1:3000"},
+    {"cluster/node/*/http-advertise", OF_NODE(http_advertise, ADVERTISED_URL), ""},
+    {"cluster/node/*/peer", OF_NODE(peer, ENDPOINT), NULL},
+    {"cluster/node/*/peer-advertise", OF_NODE(peer_advertise, ENDPOINT), NULL},
+    {"cluster/node/*/client", OF_NODE(client, ENDPOINT), NULL},
     {"cluster/node/*/client-advertise",
-     AT_NODE(client_advertise),
-     {.type = VALUE_ADVERTISED_ENDPOINT},
-     ""},
-    {"cluster/node/*/client-secure", AT_NODE(client_secure), ENDPOINT, ""},
-    {"cluster/node/*/etcd", AT_NODE(etcd), ADDRESS, ""},
-    {"cluster/node/*/etcd-advertise",
-     AT_NODE(etcd_advertise),
-     {.type = VALUE_ADVERTISED_URL},
-     ""},
-    {"server/data", AT(data), {VALUE_TEXT, 0, 1023, 0}, SETTINGS_DATA_DEFAULT},
-    {"server/join", AT(is_join), {VALUE_JOIN, 0, SETTINGS_TEXT_BYTES - 1, 0}, "0"},
-    {"server/restore", AT(restore), PATH, ""},
-    {"server/recover", AT(recover), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
-    {"server/bump-revision", AT(jump), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
-    {"server/rejoin", AT(is_rejoin), {VALUE_BOOL, 0, 1, 0}, "0"},
-    {"server/heartbeat", AT(heartbeat_ms), {VALUE_DURATION, 10, 5000, 0}, "50ms"},
+     OF_NODE(client_advertise, ADVERTISED_ENDPOINT), ""},
+    {"cluster/node/*/client-secure", OF_NODE(client_secure, ENDPOINT), ""},
+    {"cluster/node/*/etcd", OF_NODE(etcd, ADDRESS), ""},
+    {"cluster/node/*/etcd-advertise", OF_NODE(etcd_advertise, ADVERTISED_URL), ""},
+    {"server/data", TEXT(data), SETTINGS_DATA_DEFAULT},
+    {"server/join", JOIN, "0"},
+    {"server/restore", TEXT(restore), ""},
+    {"server/recover", TEXT(recover), ""},
+    {"server/bump-revision", TEXT(jump), ""},
+    {"server/rejoin", FLAG(is_rejoin), "0"},
+    {"server/heartbeat", MILLIS(heartbeat_ms, 10, 5000), "50ms"},
     {"server/watch-progress-notify-interval",
-     AT(progress_interval_ms),
-     {VALUE_DURATION, 100, 3600000, 0},
-     ""},
-    {"server/threads", AT(threads), {VALUE_COUNT, 1, LIMIT_THREADS, 0}, ""},
-    {"server/http/threads",
-     AT(http_threads),
-     {VALUE_COUNT, 4, LIMIT_HTTP_THREADS, 0},
-     "256"},
-    {"server/http/names",
-     AT(http_names),
-     {VALUE_TEXT, 0, SETTINGS_HOSTS_BYTES - 1, 0},
-     "localhost"},
-    {"server/tls/certificate", AT(tls_certificate), PATH, ""},
-    {"server/tls/key", AT(tls_key), PATH, ""},
-    {"server/tls/client-ca", AT(tls_client_ca), PATH, ""},
+     MILLIS(progress_interval_ms, 100, 3600000), ""},
+    {"server/threads", COUNT(threads, 1, LIMIT_THREADS), ""},
+    {"server/http/threads", COUNT(http_threads, 4, LIMIT_HTTP_THREADS), "256"},
+    {"server/http/names", TEXT(http_names), "localhost"},
+    {"server/tls/certificate", TEXT(tls_certificate), ""},
+    {"server/tls/key", TEXT(tls_key), ""},
+    {"server/tls/client-ca", TEXT(tls_client_ca), ""},
     {"server/log/segment",
-     AT(log_segment_bytes),
-     {VALUE_BYTES, LIMIT_SEGMENT_BYTES_MIN, GIB, 4 * KIB},
-     "64M"},
-    {"server/log/durability",
-     AT(log_durability),
-     {VALUE_DURABILITY, 1, 10000, 0},
-     "sync"},
-    {"server/log/level", AT(log_level), {VALUE_LEVEL, 0, 0, 0}, "info"},
-    {"server/log/audit", AT(audits_writes), {VALUE_BOOL, 0, 1, 0}, "0"},
+     BLOCKS(log_segment_bytes, LIMIT_SEGMENT_BYTES_MIN, GIB, 4 * KIB), "64M"},
+    {"server/log/durability", DURABILITY(1, 10000), "sync"},
+    {"server/log/level", LEVEL(log_level), "info"},
+    {"server/log/audit", FLAG(audits_writes), "0"},
     {"server/limits/key",
-     AT(limit_key_bytes),
-     {VALUE_BYTES, LIMIT_SHORT_KEY_BYTES, LIMIT_KEY_BYTES, 0},
-     "1K"},
-    {"server/limits/value",
-     AT(limit_value_bytes),
-     {VALUE_BYTES, 1, LIMIT_VALUE_BYTES, 0},
-     "1M"},
+     BYTES(limit_key_bytes, LIMIT_SHORT_KEY_BYTES, LIMIT_KEY_BYTES), "1K"},
+    {"server/limits/value", BYTES(limit_value_bytes, 1, LIMIT_VALUE_BYTES), "1M"},
     // The largest change, with the item that it replaces, fits at least twice.
-    {"server/limits/history",
-     AT(limit_history_bytes),
-     {VALUE_BYTES, 8 * MIB, 64 * GIB, 0},
-     "16M"},
-    {"server/limits/retention",
-     AT(retention_ms),
-     {VALUE_DURATION, 1000, LIMIT_RETENTION_MS, 0},
-     ""},
-    {"server/limits/memory", AT(limit_memory), {VALUE_MEMORY, MIB, UINT64_MAX, 0}, "60%"},
+    {"server/limits/history", BYTES(limit_history_bytes, 8 * MIB, 64 * GIB), "16M"},
+    {"server/limits/retention", MILLIS(retention_ms, 1000, LIMIT_RETENTION_MS), ""},
+    {"server/limits/memory", MEMORY(limit_memory, MIB), "60%"},
 };
 // clang-format on
 
@@ -465,7 +434,7 @@ bool schema_apply_text(const char *path,
 {
     const struct schema_key *key = find_key(path);
     CHECK(key != NULL && !schema_is_node_key(key));
-    if (key->offset == AT(secret) && is_secret_itself(text)) {
+    if (key->offset == AT(secret, char *) && is_secret_itself(text)) {
         return error_set(out_error,
                          "%s takes the path of a file, but seems to hold a secret "
                          "itself; write that to a file, and give the file's path",

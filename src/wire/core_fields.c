@@ -9,8 +9,8 @@
     PAIR(config.cluster_id), U32(config.epoch), COUNT(config.member_count), \
     FLAG(config.started), NAMED(config, 0), NAMED(config, 1), NAMED(config, 2), \
     NAMED(config, 3), NAMED(config, 4), NAMED(config, 5), NAMED(config, 6)
-#define MASK(member)   {AT(member), 4, (1U << PAXOS_MEMBERS_MAX) - 1}
-#define TROUBLE(member) {AT(member), 4, PAXOS_TROUBLE_DOWN}
+#define MASK(member)   U32_UP_TO(member, (1U << PAXOS_MEMBERS_MAX) - 1)
+#define TROUBLE(member) U32_UP_TO(member, PAXOS_TROUBLE_DOWN)
 #define CHANGES(config) \
     U32(config.generation), MASK(config.vacant), MASK(config.learners), \
     MASK(config.replicas), U64(config.founders), U64(config.name[0]), \
@@ -121,7 +121,7 @@ static const struct field ROSTER[] = {
 };
 
 static const struct field ROSTER_REST[] = {
-    {AT(roster.ticket), 4, PAXOS_TICKET_NAME_TAKEN},
+    U32_UP_TO(roster.ticket, PAXOS_TICKET_NAME_TAKEN),
 };
 
 static const struct field CHANGE_REPLY_REST[] = {TROUBLE(change.trouble)};
@@ -176,18 +176,19 @@ static const struct {
     struct fields fields;
     uint32_t generation_offset;
 } REST_BY_TYPE[PAXOS_MESSAGE_TYPES] = {
-    [PAXOS_FORM] = {FIELDS_OF(FORM_REST), AT(form.config.generation)},
-    [PAXOS_FORM_REPLY] = {FIELDS_OF(FORM_REST), AT(form.config.generation)},
-    [PAXOS_START] = {FIELDS_OF(FORM_REST), AT(form.config.generation)},
-    [PAXOS_PREPARE_MEMBERS] = {FIELDS_OF(PREPARE_REST), AT(prepare.config.generation)},
-    [PAXOS_MEMBERS] = {FIELDS_OF(MEMBERS_REST), AT(members.config.generation)},
-    [PAXOS_PROMISE] = {FIELDS_OF(PROMISE_REST), AT(promise.config.generation)},
+    [PAXOS_FORM] = {FIELDS_OF(FORM_REST), AT_U32(form.config.generation)},
+    [PAXOS_FORM_REPLY] = {FIELDS_OF(FORM_REST), AT_U32(form.config.generation)},
+    [PAXOS_START] = {FIELDS_OF(FORM_REST), AT_U32(form.config.generation)},
+    [PAXOS_PREPARE_MEMBERS] = {FIELDS_OF(PREPARE_REST),
+                               AT_U32(prepare.config.generation)},
+    [PAXOS_MEMBERS] = {FIELDS_OF(MEMBERS_REST), AT_U32(members.config.generation)},
+    [PAXOS_PROMISE] = {FIELDS_OF(PROMISE_REST), AT_U32(promise.config.generation)},
     [PAXOS_ACCEPT_SYNC] = {FIELDS_OF(ACCEPT_SYNC_REST),
-                           AT(accept_sync.config.generation)},
+                           AT_U32(accept_sync.config.generation)},
     [PAXOS_HEARTBEAT_REPLY] = {FIELDS_OF(HEARTBEAT_REPLY_REST),
-                               AT(heartbeat_reply.trouble)},
-    [PAXOS_ROSTER] = {FIELDS_OF(ROSTER_REST), AT(roster.ticket)},
-    [PAXOS_CHANGE_REPLY] = {FIELDS_OF(CHANGE_REPLY_REST), AT(change.trouble)},
+                               AT_U32(heartbeat_reply.trouble)},
+    [PAXOS_ROSTER] = {FIELDS_OF(ROSTER_REST), AT_U32(roster.ticket)},
+    [PAXOS_CHANGE_REPLY] = {FIELDS_OF(CHANGE_REPLY_REST), AT_U32(change.trouble)},
 };
 
 struct fields core_fields_of_header(void)

@@ -7,6 +7,7 @@
 #ifndef CONSENS_WIRE_FIELDS_H
 #define CONSENS_WIRE_FIELDS_H
 
+#include "base/offset.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -35,13 +36,16 @@ void fields_take(struct reader *reader, struct fields fields, void *owner);
 #define SLOT_MAX ((uint64_t)1 << 62)
 
 // clang-format off
-#define AT(member)     ((uint32_t)offsetof(OWNER, member))
-#define U64(member)    {AT(member), 8, UINT64_MAX}
-#define U32(member)    {AT(member), 4, UINT32_MAX}
-#define SLOT(member)   {AT(member), 8, SLOT_MAX}
-#define SEAT(member)   {AT(member), 4, PAXOS_MEMBERS_MAX - 1}
-#define FLAG(member)   {AT(member), 4, 1}
-#define COUNT(member)  {AT(member), 4, PAXOS_MEMBERS_MAX}
+#define AT_U32(member) ((uint32_t)OFFSET_OF(OWNER, member, uint32_t))
+#define AT_U64(member) ((uint32_t)OFFSET_OF(OWNER, member, uint64_t))
+#define U32_UP_TO(member, max) {AT_U32(member), 4, max}
+#define U64_UP_TO(member, max) {AT_U64(member), 8, max}
+#define U64(member)    U64_UP_TO(member, UINT64_MAX)
+#define U32(member)    U32_UP_TO(member, UINT32_MAX)
+#define SLOT(member)   U64_UP_TO(member, SLOT_MAX)
+#define SEAT(member)   U32_UP_TO(member, PAXOS_MEMBERS_MAX - 1)
+#define FLAG(member)   U32_UP_TO(member, 1)
+#define COUNT(member)  U32_UP_TO(member, PAXOS_MEMBERS_MAX)
 // A member cannot be parenthesized. NOLINTBEGIN(bugprone-macro-parentheses)
 #define PAIR(member)   U64(member.high), U64(member.low)
 #define BALLOT(member) U32(member.epoch), U32(member.round), U32(member.node)

@@ -7,10 +7,10 @@
 
 static const struct field NUMBERS[] = {
     U64(boot),
-    {AT(wall_ms), 8, NODE_REPORT_MS_MAX},
-    {AT(lead_ms), 8, NODE_REPORT_MS_MAX},
+    U64_UP_TO(wall_ms, NODE_REPORT_MS_MAX),
+    U64_UP_TO(lead_ms, NODE_REPORT_MS_MAX),
     U64(backup_id),
-    {AT(backup_age_ms), 8, NODE_REPORT_MS_MAX},
+    U64_UP_TO(backup_age_ms, NODE_REPORT_MS_MAX),
     U32(links),
     U32(reporters),
     FLAG(is_fit),

@@ -234,6 +234,16 @@ static void an_eighth_node_is_refused(void **state)
         "three.cfg:10: node h is one too many: a cluster has at most 7 nodes");
 }
 
+static bool has_value(const struct zpl *zpl, const char *name)
+{
+    for (size_t i = 0; i < zpl_item_count(zpl); i++) {
+        if (zpl_item(zpl, i)->has_value && strcmp(zpl_item(zpl, i)->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void the_sample_has_every_key_once(void **state)
 {
     (void)state;
@@ -250,6 +260,12 @@ static void the_sample_has_every_key_once(void **state)
     (void)fclose(file);
     struct zpl *zpl = zpl_parse(EVERY_KEY, text, bytes, &error);
     assert_string_equal(error.text, "");
+    for (size_t i = 0; i < schema_key_count(); i++) {
+        const char *path = schema_key(i)->path;
+        if (!has_value(zpl, strrchr(path, '/') + 1)) {
+            fail_msg(EVERY_KEY " lacks %s", path);
+        }
+    }
     size_t values = 0;
     for (size_t i = 0; i < zpl_item_count(zpl); i++) {
         values += zpl_item(zpl, i)->has_value ? 1 : 0;

@@ -4,6 +4,7 @@
  */
 #include "base/check.h"
 #include "base/log.h"
+#include "base/offset.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/remote.h"
@@ -23,40 +24,63 @@ struct row {
 #define COLUMN_CLI(name, argument, takes, help) name, argument, takes, help
 #define COLUMN_NO_CLI                           NULL, NULL, 0, NULL
 
-#define OWN(field) OPTION_COUNT, offsetof(struct remote, field)
+// clang-format off
+#define OWN(field, type) OPTION_COUNT, OFFSET_OF(struct remote, field, type)
+#define OWN_FLAG(name, field, takes, help) {name, NULL, takes, help, OWN(field, bool)}
+#define OWN_VALUE(name, argument, field, takes, help) \
+    {name, argument, takes, help, OWN(field, const char *)}
+// clang-format on
+
 static const struct row ROWS[] = {
-    {"endpoints", "LIST", TAKES_NOTHING,
-     "nodes, the preferred one first: their URLs,\n"
-     "[http[s]://]HOST:PORT,..., or their client ports,\n"
-     "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)",
-     OWN(target.endpoints)},
-    {"config", "FILE", TAKES_NOTHING,
-     "take the endpoints from a configuration file (or\n"
-     "CONSENS_CONFIG). Default: the nodes in CONSENS_NODES,\n"
-     "or tcp://127.0.0.1:23000",
-     OWN(target.config)},
-    {"secret", "FILE", TAKES_NOTHING,
-     "without a token, act as root with this secret (or\n"
-     "CONSENS_SECRET)",
-     OWN(target.secret)},
-    {"token-file", "FILE", TAKES_NOTHING,
-     "read the token from FILE (or set CONSENS_TOKEN)", OWN(target.token_file)},
-    {"user", "NAME", TAKES_NOTHING,
-     "act as this user of etcd's API; also NAME:PASSWORD\n"
-     "(or CONSENS_USER and CONSENS_PASSWORD)",
-     OWN(target.user)},
-    {"ca", "FILE", TAKES_NOTHING,
-     "trust the server keys in this ca.pem instead of the\n"
-     "one in the token (or CONSENS_CA)",
-     OWN(target.ca)},
-    {"json", NULL, TAKES_NOTHING, "print the response or the error as JSON",
-     OWN(is_json)},
-    {"quiet", NULL, TAKES_CONDITION, "print nothing on success", OWN(is_quiet)},
-    {"text", "WORD", TAKES_VALUE, "the value, taken literally: -, @home, -1", OWN(text)},
-    {"at-most-once", NULL, TAKES_SESSION,
-     "use no session: saves a round trip, but a lost\n"
-     "response leaves the outcome unknown",
-     OWN(at_most_once)},
+    OWN_VALUE("endpoints",
+              "LIST",
+              target.endpoints,
+              TAKES_NOTHING,
+              "nodes, the preferred one first: their URLs,\n"
+              "[http[s]://]HOST:PORT,..., or their client ports,\n"
+              "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)"),
+    OWN_VALUE("config",
+              "FILE",
+              target.config,
+              TAKES_NOTHING,
+              "take the endpoints from a configuration file (or\n"
+              "CONSENS_CONFIG). Default: the nodes in CONSENS_NODES,\n"
+              "or tcp://127.0.0.1:23000"),
+    OWN_VALUE("secret",
+              "FILE",
+              target.secret,
+              TAKES_NOTHING,
+              "without a token, act as root with this secret (or\n"
+              "CONSENS_SECRET)"),
+    OWN_VALUE("token-file",
+              "FILE",
+              target.token_file,
+              TAKES_NOTHING,
+              "read the token from FILE (or set CONSENS_TOKEN)"),
+    OWN_VALUE("user",
+              "NAME",
+              target.user,
+              TAKES_NOTHING,
+              "act as this user of etcd's API; also NAME:PASSWORD\n"
+              "(or CONSENS_USER and CONSENS_PASSWORD)"),
+    OWN_VALUE("ca",
+              "FILE",
+              target.ca,
+              TAKES_NOTHING,
+              "trust the server keys in this ca.pem instead of the\n"
+              "one in the token (or CONSENS_CA)"),
+    OWN_FLAG("json", is_json, TAKES_NOTHING, "print the response or the error as JSON"),
+    OWN_FLAG("quiet", is_quiet, TAKES_CONDITION, "print nothing on success"),
+    OWN_VALUE("text",
+              "WORD",
+              text,
+              TAKES_VALUE,
+              "the value, taken literally: -, @home, -1"),
+    OWN_FLAG("at-most-once",
+             at_most_once,
+             TAKES_SESSION,
+             "use no session: saves a round trip, but a lost\n"
+             "response leaves the outcome unknown"),
 #define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
     {COLUMN_##cli, OPTION_##NAME, 0},
     REQUEST_OPTIONS(X)
