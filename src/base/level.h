@@ -23,7 +23,7 @@ enum {
 enum {
     // Owned keys count as deleted keys; an owner's limit applies to the whole request.
     LEVEL_QUOTA = 2,
-    // libconsens's idempotency keys are stored separately, one response per slot (X6).
+    // libconsens's idempotency keys are stored separately, one response per call slot (X6).
     LEVEL_SLOT_KEYS = 2,
     // Further adds to the same prefix within one request get a suffix.
     LEVEL_SEVERAL_ADDS = 2,

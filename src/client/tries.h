@@ -2,7 +2,7 @@
  * tries.h - identifies the tries (attempts) of calls: request ids, idempotency keys and
  * session sequence numbers.
  *
- * An id encodes the call's number, try and slot. A response thus finds its call in one step, and
+ * An id encodes the call's number, try and call slot. A response thus finds its call in one step, and
  * identifies the try that it belongs to.
  *
  * Thread: the client's I/O thread.
@@ -47,9 +47,9 @@ struct tries {
 };
 
 void tries_init(struct tries *tries);
-/* Gives a new call its slot and numbers. */
+/* Gives a new call its call slot and numbers. */
 void tries_add(struct tries *tries, struct consens_future *future);
-/* Frees the call's slot and its number in the session. */
+/* Frees the call slot, and its number in the session. */
 void tries_remove(struct tries *tries, const struct client_call *call);
 /* The id of the last try. */
 uint64_t tries_id(const struct client_call *call);

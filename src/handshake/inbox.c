@@ -34,8 +34,9 @@ enum {
     PING_BYTES_MIN = 7,
     PONG_COST_MAX = 56,        // libzmq replies to a truncated PING with the largest PONG
     FRAME_BYTES_MAX = 1 << 30, // libzmq refuses far smaller ones
-    SENT_BEFORE_READY = 64 + 170,
-    FULL_READ_BYTES = 512, // beyond the current frame, while the inbox is full
+    GREETING_BYTES = 64,       // of ZMTP
+    WELCOME_BYTES = 170,       // CURVE's first command from the server, with its header
+    FULL_READ_BYTES = 512,     // beyond the current frame, while the inbox is full
     REVIEWED_BYTES_MIN = 1024,
     PAUSE_NS = 200 * 1000,
 };
@@ -203,7 +204,7 @@ void inbox_note_empty(struct inbox *inbox)
 
 void inbox_note_connection(int descriptor)
 {
-    accounts[descriptor].explained = SENT_BEFORE_READY;
+    accounts[descriptor].explained = GREETING_BYTES + WELCOME_BYTES; // sent before READY
 }
 
 void inbox_note_sent(int descriptor, uint64_t frame_bytes)

@@ -148,7 +148,7 @@ static void serve_cluster(struct service *service, const struct requester *from)
 {
     struct cs_buffer report = {0};
     cluster_write_report(service->replica, from->identity.sight,
-                         announcer_serves(&service->announcer), &report);
+                         etcd_admission_serves(&service->etcd_admission), &report);
     responder_send_public(&service->responder, from, view_of_buffer(&report));
     buffer_fini(&report);
 }
@@ -238,7 +238,7 @@ static void check_and_serve(struct service *service,
     from.identity.row =
         usage_add_request(&service->responder.usage, &from.identity, request);
     from.identity.is_etcd = request->is_etcd;
-    from.identity.awaits_leader = announcer_awaits_leader(request);
+    from.identity.awaits_leader = etcd_admission_awaits_leader(request);
     request->command.is_patient = request->wait_ms > 0;
     uint32_t obstacles = unavailability_of_request(service->replica, request);
     if (request->command.op.number == OP_ANNOUNCE) {
@@ -283,7 +283,7 @@ void service_on_request(struct service *service,
             endings_end(service, entry, ENDING_CANCEL);
         }
     } else if (!request->is_etcd ||
-               announcer_check(&service->announcer, client, request)) {
+               etcd_admission_check(&service->etcd_admission, client, request)) {
         check_and_serve(service, client, request, ATTEMPT_FIRST);
     }
 }
@@ -300,7 +300,7 @@ static bool judge(const struct service *service,
         return copy->login.is_over;
     }
     return copy->reason == POSTPONED_FOR_ETCD
-               ? announcer_judge(&service->announcer, copy, out_status)
+               ? etcd_admission_judge(&service->etcd_admission, copy, out_status)
                : authorizer_judge(&service->authorizer, copy, out_status);
 }
 

@@ -32,7 +32,8 @@ void endings_refuse_postponed(struct service *service,
                               enum cs_status status)
 {
     if (copy->reason == POSTPONED_FOR_ETCD) {
-        announcer_refuse(&service->announcer, copy->client, &copy->request, status);
+        etcd_admission_refuse(&service->etcd_admission, copy->client, &copy->request,
+                              status);
     } else if (copy->reason == POSTPONED_FOR_PASSWORD) {
         password_callers_refuse(&service->passwords, copy, status);
     } else {
@@ -51,7 +52,8 @@ void endings_end(struct service *service, struct wait_entry *entry, enum ending 
     } else if (entry->place == WAIT_POSTPONED) {
         const struct postponed_request *copy = record;
         if (why == ENDING_DEADLINE && copy->reason == POSTPONED_FOR_ETCD) {
-            (void)announcer_judge(&service->announcer, copy, &status); // names the cause
+            (void)etcd_admission_judge(&service->etcd_admission, copy,
+                                       &status); // names the cause
         }
         endings_refuse_postponed(service, record, status);
     } else if (entry->place == WAIT_LOGIN) {

@@ -240,11 +240,14 @@ static void connect_parts(struct service *service)
     connect_access(service);
     service->announcer = (struct announcer){.replica = replica,
                                             .settings = &service->settings,
-                                            .responder = responder,
-                                            .barrier = barrier,
-                                            .postponed = &service->postponed,
-                                            .writes = &service->writes,
-                                            .registrar = &service->registrar};
+                                            .writes = &service->writes};
+    service->etcd_admission = (struct etcd_admission){.replica = replica,
+                                                      .settings = &service->settings,
+                                                      .responder = responder,
+                                                      .barrier = barrier,
+                                                      .postponed = &service->postponed,
+                                                      .announcer = &service->announcer,
+                                                      .registrar = &service->registrar};
     service->registrar = (struct registrar){.replica = replica,
                                             .settings = &service->settings,
                                             .writes = &service->writes};
@@ -459,7 +462,9 @@ void service_flush(struct service *service, uint64_t now_ms)
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);
-    registrar_flush(&service->registrar, announcer_is_current(&service->announcer));
+    etcd_admission_flush(&service->etcd_admission);
+    registrar_flush(&service->registrar,
+                    etcd_admission_is_current(&service->etcd_admission));
     dispatch_serve_postponed(service, replica_now_ms(replica));
     serve_passed(service);
     logins_flush(&service->logins);
@@ -520,19 +525,20 @@ uint64_t service_next_tick_ms(const struct service *service)
 
 bool service_is_catching_up(const struct service *service)
 {
-    return announcer_is_catching_up(&service->announcer);
+    return etcd_admission_is_catching_up(&service->etcd_admission);
 }
 
 /* A ready node may still postpone etcd's requests, so the log line for that API waits for more. */
 bool service_serves_etcd(const struct service *service)
 {
-    return health_is_ready(service->replica) && announcer_serves(&service->announcer) &&
+    return health_is_ready(service->replica) &&
+           etcd_admission_serves(&service->etcd_admission) &&
            !service_is_catching_up(service);
 }
 
 cs_slot service_shown_slot(const struct service *service)
 {
-    return announcer_is_current(&service->announcer)
+    return etcd_admission_is_current(&service->etcd_admission)
                ? replica_newest_slot(service->replica)
                : service->settings.shown_slot;
 }

@@ -11,8 +11,8 @@
 #include "service/admin/handover.h"
 #include "service/admin/member_changes.h"
 #include "service/admin/top_and_brake.h"
-#include "service/announcer.h"
 #include "service/authorizer.h"
+#include "service/etcd_admission.h"
 #include "service/keys/read_path.h"
 #include "service/keys/revision_pins.h"
 #include "service/keys/undo.h"
@@ -49,6 +49,7 @@ struct service {
     struct logins logins;
     struct password_callers passwords;
     struct announcer announcer;
+    struct etcd_admission etcd_admission;
     struct registrar registrar;
     struct revocation revocation;
     struct branches_storage storage; // scratch of the parts

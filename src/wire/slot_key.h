@@ -1,11 +1,12 @@
 /*
  * slot_key.h - the idempotency keys that libconsens generates for its own retries.
  *
- *   mark(8) client(16) slot(2) number(8)          numbers are big endian
+ *   mark(8) client(16) call slot(2) number(8)          numbers are big endian
  *
- * A key is a slot key iff it has this length and this mark. A client's slot has one call at a time,
- * with increasing numbers. So a key implies that all earlier calls of its slot have ended, and the
- * nodes store one response for each slot (X6). Earlier releases treat it as an ordinary key.
+ * A key is a slot key iff it has this length and this mark. A call slot is a place in a client's
+ * table of calls, not in the log. It has one call at a time, with increasing numbers. So a key
+ * implies that all earlier calls there have ended, and the nodes store one response for each call
+ * slot (X6). Earlier releases treat it as an ordinary key.
  *
  * Thread: any.
  */
@@ -51,7 +52,7 @@ static inline bool slot_key_is(struct cs_view key)
            memcmp(key.data, SLOT_KEY_MARK, SLOT_KEY_MARK_BYTES) == 0;
 }
 
-/* True if both are slot keys, of one slot of one client. */
+/* True if both are slot keys, of one call slot of one client. */
 static inline bool slot_key_shares_slot(struct cs_view left, struct cs_view right)
 {
     return slot_key_is(left) && slot_key_is(right) &&

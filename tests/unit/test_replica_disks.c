@@ -158,9 +158,9 @@ static void a_full_node_that_cannot_catch_up_after_its_start_has_a_status(void *
     for (int i = 0; i < 40; i++) { // beyond its memory
         assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_UPDATED);
     }
-    service->announcer.barrier_id = 0; // as in a new process
+    service->etcd_admission.barrier_id = 0; // as in a new process
     nodes_run(rig.nodes, 200);
-    assert_false(announcer_is_current(&service->announcer));
+    assert_false(etcd_admission_is_current(&service->etcd_admission));
     assert_false(service_is_catching_up(service));
     assert_int_equal(await(send_to(rig.follower, status), 10), CS_OK);
 }

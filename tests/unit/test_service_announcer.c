@@ -151,9 +151,10 @@ static uint64_t start_follower_behind(void)
     secure_cut_follower(true);
     uint64_t revision =
         secure_expect(etcd("web", OP_PUT, "web/k"), CS_CREATED, "")->reply.revision;
-    struct announcer *announcer = &secure.nodes->node[secure.follower].service->announcer;
+    struct etcd_admission *admission =
+        &secure.nodes->node[secure.follower].service->etcd_admission;
     nodes_run(secure.nodes, 1500);
-    announcer->barrier_id = announcer->led_ms = 0;
+    admission->barrier_id = admission->led_ms = 0;
     return revision;
 }
 
@@ -208,7 +209,7 @@ static void a_started_node_shows_no_key_until_it_has_caught_up(void **state)
     uint64_t read = secure_send(secure.follower, patient(OP_GET, "web/k"));
     uint64_t report = secure_send(secure.follower, patient(OP_CLUSTER, ""));
     secure_await(secure_send(secure.follower, patient(OP_READY, "")), CS_NO_QUORUM, "");
-    nodes_run(secure.nodes, ANNOUNCER_LEADERLESS_MS - 100);
+    nodes_run(secure.nodes, ETCD_ADMISSION_LEADERLESS_MS - 100);
     assert_null(nodes_answer_to(secure.nodes, refused));
     assert_null(nodes_answer_to(secure.nodes, report));
     assert_true(service_is_catching_up(service));
@@ -239,7 +240,7 @@ static void after_an_orderly_stop_local_reads_need_no_leader(void **state)
                          ->reply.revision,
                      revision - 1);
     assert_true(service_is_catching_up(service));
-    nodes_run(secure.nodes, ANNOUNCER_LEADERLESS_MS);
+    nodes_run(secure.nodes, ETCD_ADMISSION_LEADERLESS_MS);
     assert_false(service_is_catching_up(service));
 }
 

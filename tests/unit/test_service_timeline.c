@@ -157,7 +157,7 @@ static void a_busy_table_is_bounded_and_reaches_as_far_as_the_history(void **sta
         for (uint64_t s = 1; s < 1300000; s++) {
             add(&timeline, s, s, s > CASES[i].history_s ? s - CASES[i].history_s : 0);
             assert_true(timeline.spans.bytes <=
-                        CASES[i].spans_max * sizeof(struct period));
+                        CASES[i].spans_max * sizeof(struct timeline_span));
             if (s > CASES[i].reach_s && s % 97 == 0) {
                 uint64_t past_s = s - CASES[i].reach_s;
                 assert_int_equal(timeline_find_revision(&timeline, past_s + 1).revision,

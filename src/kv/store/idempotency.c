@@ -20,7 +20,7 @@ enum {
     LARGE_RESULTS_BYTES = 256, // results up to this size are never dropped early
     LARGE_BYTES_MAX = LIMIT_ONCE_BYTES / 4,
     MANY_ENTRIES = 20000, // expire in about 10 ms
-    EXPIRE_STEP_MS = 100, // between the slots of an idle leader that expire them
+    EXPIRE_STEP_MS = 100, // between the empty slots of an idle leader that expire them
 };
 
 enum word {
@@ -191,8 +191,8 @@ void idempotency_expire(struct idempotency *table, uint64_t time_ms)
 }
 
 /*
- * Entries expire only when a slot is applied. On an idle cluster the warning of a full table would
- * persist, and the next write would have to remove all entries at once.
+ * Entries expire only when a slot of the log is applied. On an idle cluster the warning of a full
+ * table would persist, and the next write would have to remove all entries at once.
  */
 uint64_t idempotency_next_deadline(const struct idempotency *table)
 {
@@ -341,7 +341,7 @@ static void drop_results(struct idempotency *table, struct entry *entry)
     TAILQ_INSERT_BEFORE(next, rest, by_time);
 }
 
-/* Removes the slot's previous entry, and as many bytes of large results as the new entry adds. */
+/* Removes the call slot's previous entry, and as many bytes of large results as the new one adds. */
 static void evict_for(struct idempotency *table, struct entry *entry)
 {
     struct entry *previous = RB_PREV(entry_tree, &table->tree, entry);

@@ -7,7 +7,7 @@
  * Sessions (sessions.h) do the same more cheaply for clients that number their writes.
  *
  * From LEVEL_SLOT_KEYS on, the keys that libconsens generates (wire/slot_key.h) have a separate
- * limit and one entry for each slot. They neither fill the users' table nor depend on it (X6).
+ * limit and one entry for each call slot. They neither fill the users' table nor need it (X6).
  *
  * Thread: engine only.
  */

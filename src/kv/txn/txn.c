@@ -265,7 +265,8 @@ void txn_apply(struct kv *kv,
     run->user = command->user;
     run->time_ms = time_ms;
     run->revision = kv->revision + 1;
-    // The caller stores the response of any other at once.
+    // A transaction with a session or an idempotency key cannot pause, because the caller stores
+    // its response on return.
     if (branches.guards != NULL && command->session == 0 && command->once.bytes == 0) {
         count_parts(kv, &branches);
         guards_begin(&run->reduction, &branches, &run->storage);

@@ -33,7 +33,7 @@ struct registrar {
 
 /* True while the requests of etcd's API must wait for this node's entry (N3). */
 bool registrar_is_awaited(const struct registrar *registrar);
-/* End of a turn. `is_current`: see announcer_is_current(). */
+/* End of a turn. `is_current`: see etcd_admission_is_current(). */
 void registrar_flush(struct registrar *registrar, bool is_current);
 /* The time of the next scheduled work; UINT64_MAX: none. */
 uint64_t registrar_next_ms(const struct registrar *registrar);

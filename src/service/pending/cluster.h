@@ -31,7 +31,7 @@ bool cluster_is_learner(const struct replica *replica);
  */
 void cluster_write_report(const struct replica *replica,
                           enum sight sight,
-                          bool serves_etcd, // announcer_serves()
+                          bool serves_etcd, // etcd_admission_serves()
                           struct cs_buffer *out);
 
 #endif

@@ -15,7 +15,7 @@
 #include <bsd/sys/queue.h>
 
 enum postponed_reason {       // in the order in which a request may meet them
-    POSTPONED_FOR_ETCD,       // the node cannot serve etcd's API yet (announcer.h)
+    POSTPONED_FOR_ETCD,       // the node cannot serve etcd's API yet (etcd_admission.h)
     POSTPONED_FOR_PASSWORD,   // the node is checking that (password_callers.h)
     POSTPONED_FOR_CREDENTIAL, // it can neither accept nor refuse that yet (authorizer.h)
     // Its verdict depends on accounts, which this node may not have yet (U9): for a caller whom

@@ -1,9 +1,4 @@
-/*
- * timeline.c - maps seconds of the wall clock to revisions and back, for reads at a time. A span is
- * a series of seconds that began with the same revision, which is its `value`. Clocks can step, so
- * spans are grouped in runs, within which time only advances; a run's `value` is the index of its
- * first span.
- */
+/* timeline.c - maps seconds of the wall clock to revisions and back, for reads at a time. */
 #include "service/times/timeline.h"
 
 #include "base/digest.h"
@@ -11,17 +6,17 @@
 
 enum { WORD_BYTES = 8, ROW_BYTES = 16, DROPPED_SHARE = 8 };
 
-static struct period *spans_of(const struct timeline *timeline)
+static struct timeline_span *spans_of(const struct timeline *timeline)
 {
     return (void *)timeline->spans.data;
 }
 
 static size_t count_spans(const struct timeline *timeline)
 {
-    return timeline->spans.bytes / sizeof(struct period);
+    return timeline->spans.bytes / sizeof(struct timeline_span);
 }
 
-static bool is_empty(const struct period *span)
+static bool is_empty(const struct timeline_span *span)
 {
     return span->first_s > span->last_s;
 }
@@ -40,10 +35,10 @@ static void drop_spans(struct timeline *timeline, size_t count)
     if (count == 0) {
         return;
     }
-    timeline->spans.bytes -= count * sizeof(struct period);
+    timeline->spans.bytes -= count * sizeof(struct timeline_span);
     memmove(spans_of(timeline), spans_of(timeline) + count, timeline->spans.bytes);
     for (uint32_t i = 0; i < timeline->run_count; i++) {
-        timeline->runs[i].value -= smaller(timeline->runs[i].value, count);
+        timeline->runs[i].first_span -= smaller(timeline->runs[i].first_span, count);
     }
 }
 
@@ -52,23 +47,23 @@ static void drop_spans(struct timeline *timeline, size_t count)
  */
 static void begin_run(struct timeline *timeline, uint32_t now_s)
 {
-    struct period *runs = timeline->runs;
+    struct timeline_run *runs = timeline->runs;
     if (timeline->run_count == TIMELINE_RUNS_MAX) {
         // The two oldest runs become one without spans, so their seconds stay ambiguous.
-        drop_spans(timeline, runs[2].value);
+        drop_spans(timeline, runs[2].first_span);
         runs[1].first_s = (uint32_t)smaller(runs[0].first_s, runs[1].first_s);
         runs[1].last_s = (uint32_t)smaller(larger(runs[0].last_s, runs[1].last_s), now_s);
         memmove(runs, runs + 1, --timeline->run_count * sizeof *runs);
     }
     runs[timeline->run_count++] =
-        (struct period){now_s + 1, now_s, count_spans(timeline)};
+        (struct timeline_run){now_s + 1, now_s, count_spans(timeline)};
 }
 
 /* The last span of the current run, or NULL if that run has none. */
-static struct period *find_last_span(const struct timeline *timeline)
+static struct timeline_span *find_last_span(const struct timeline *timeline)
 {
     size_t count = count_spans(timeline);
-    return count > timeline->runs[timeline->run_count - 1].value
+    return count > timeline->runs[timeline->run_count - 1].first_span
                ? &spans_of(timeline)[count - 1]
                : NULL;
 }
@@ -77,22 +72,22 @@ static struct period *find_last_span(const struct timeline *timeline)
  * Appends a span, or extends the last one. Old spans go when the table is full or the history has
  * dropped their revisions: an eighth at a time, because that moves all the others.
  */
-static void add_span(struct timeline *timeline, struct period span)
+static void add_span(struct timeline *timeline, struct timeline_span span)
 {
-    struct period *last = find_last_span(timeline);
-    if (last != NULL && last->value == span.value && last->last_s + 1 == span.first_s &&
-        !is_empty(&span)) {
+    struct timeline_span *last = find_last_span(timeline);
+    if (last != NULL && last->revision == span.revision &&
+        last->last_s + 1 == span.first_s && !is_empty(&span)) {
         last->last_s = span.last_s;
         return;
     }
-    const struct period *spans = spans_of(timeline);
+    const struct timeline_span *spans = spans_of(timeline);
     size_t count = count_spans(timeline);
-    if (count > 0 && spans[count - 1].value > span.value) {
+    if (count > 0 && spans[count - 1].revision > span.revision) {
         drop_spans(timeline,
                    count); // the cluster has lost writes, and reuses their revisions
     } else if (count == TIMELINE_SPANS_MAX ||
                (count >= TIMELINE_SPANS_KEPT &&
-                spans[count / DROPPED_SHARE].value < timeline->last.oldest_revision)) {
+                spans[count / DROPPED_SHARE].revision < timeline->last.oldest_revision)) {
         drop_spans(timeline, count / DROPPED_SHARE);
     }
     buffer_append(&timeline->spans, &span, sizeof span);
@@ -101,10 +96,10 @@ static void add_span(struct timeline *timeline, struct period span)
 /* A write's time is the border between two spans, so an empty span follows the last writes. */
 void timeline_seal(struct timeline *timeline)
 {
-    const struct period *span = find_last_span(timeline);
+    const struct timeline_span *span = find_last_span(timeline);
     if (span != NULL && span->last_s == timeline->last.wall_ms / 1000) {
-        add_span(timeline, (struct period){span->last_s + 1, span->last_s,
-                                           timeline->last.revision});
+        add_span(timeline, (struct timeline_span){span->last_s + 1, span->last_s,
+                                                  timeline->last.revision});
     }
 }
 
@@ -138,14 +133,14 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
         begin_run(timeline, now_s);
     } else if (now_s > last_s && is_current(last, sample->wall_ms)) {
         // The new sample's revision may have been applied after the second began.
-        add_span(timeline, (struct period){now_s, now_s, last->revision});
+        add_span(timeline, (struct timeline_span){now_s, now_s, last->revision});
     } else if (now_s > last_s) {
         timeline_seal(timeline);
     }
-    const struct period *span = find_last_span(timeline);
+    const struct timeline_span *span = find_last_span(timeline);
     if (is_current(sample, sample->wall_ms) && (span == NULL || span->last_s != now_s)) {
         // After a gap, an empty span dates the writes in the rest of this second.
-        add_span(timeline, (struct period){now_s + 1, now_s, sample->revision});
+        add_span(timeline, (struct timeline_span){now_s + 1, now_s, sample->revision});
     }
     timeline->runs[timeline->run_count - 1].last_s = now_s;
     timeline->last = *sample;
@@ -154,17 +149,17 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
 void timeline_void_run(struct timeline *timeline)
 {
     timeline->spans.bytes =
-        timeline->runs[timeline->run_count - 1].value * sizeof(struct period);
+        timeline->runs[timeline->run_count - 1].first_span * sizeof(struct timeline_span);
 }
 
 /* ---- searching ---- */
 
 /* The run's last span that begins at this second or before it and is not empty, or NULL. */
-static const struct period *
+static const struct timeline_span *
 find_span(const struct timeline *timeline, uint32_t run, uint64_t time_s)
 {
-    size_t low = timeline->runs[run].value;
-    size_t high = run + 1 < timeline->run_count ? timeline->runs[run + 1].value
+    size_t low = timeline->runs[run].first_span;
+    size_t high = run + 1 < timeline->run_count ? timeline->runs[run + 1].first_span
                                                 : count_spans(timeline);
     while (low < high) {
         size_t middle = (low + high) / 2;
@@ -174,7 +169,7 @@ find_span(const struct timeline *timeline, uint32_t run, uint64_t time_s)
             high = middle;
         }
     }
-    while (low > timeline->runs[run].value) {
+    while (low > timeline->runs[run].first_span) {
         if (!is_empty(&spans_of(timeline)[--low])) {
             return &spans_of(timeline)[low];
         }
@@ -195,12 +190,12 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
     struct timeline_match match = {.verdict = TIMELINE_GAP};
     uint32_t seen_count = 0;
     for (uint32_t i = 0; i < timeline->run_count; i++) {
-        const struct period *span = find_span(timeline, i, time_s);
+        const struct timeline_span *span = find_span(timeline, i, time_s);
         seen_count +=
             timeline->runs[i].first_s <= time_s && time_s <= timeline->runs[i].last_s;
         if (span != NULL && time_s <= span->last_s) {
             match.verdict = TIMELINE_KNOWN;
-            match.revision = span->value;
+            match.revision = span->revision;
         } else if (span != NULL) {
             match.before_s = larger(match.before_s, span->last_s);
         }
@@ -215,12 +210,12 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
 /* The index of the first span with at least this revision, or the number of spans. */
 static size_t find_index(const struct timeline *timeline, uint64_t revision)
 {
-    const struct period *spans = spans_of(timeline);
+    const struct timeline_span *spans = spans_of(timeline);
     size_t low = 0;
     size_t high = count_spans(timeline);
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (spans[middle].value < revision) {
+        if (spans[middle].revision < revision) {
             low = middle + 1;
         } else {
             high = middle;
@@ -243,10 +238,10 @@ uint64_t timeline_find_oldest(const struct timeline *timeline, uint64_t revision
 /* The second in which this node applied the revision; 0 if that fell into a gap. */
 uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
 {
-    const struct period *spans = spans_of(timeline);
+    const struct timeline_span *spans = spans_of(timeline);
     const size_t low = find_index(timeline, revision);
     for (uint32_t i = 0; i < timeline->run_count; i++) {
-        if (timeline->runs[i].value == low) {
+        if (timeline->runs[i].first_span == low) {
             return 0; // a step or a restart lies between the two spans
         }
     }
@@ -256,6 +251,12 @@ uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
 }
 
 /* ---- bytes ---- */
+
+static void store_row(uint8_t *row, uint32_t first_s, uint32_t last_s, uint64_t number)
+{
+    store_u64(row, first_s | (uint64_t)last_s << 32);
+    store_u64(row + WORD_BYTES, number);
+}
 
 /*
  * Packs the table so that it survives a restart. The cluster's id seeds the checksum, because the
@@ -269,12 +270,14 @@ void timeline_pack(const struct timeline *timeline,
     const size_t count = run_count + count_spans(timeline);
     uint8_t *head = buffer_extend(out, (1 + count) * ROW_BYTES);
     store_u64(head + WORD_BYTES, run_count | (uint64_t)count_spans(timeline) << 32);
-    for (size_t i = 0; i < count; i++) {
-        struct period period =
-            i < run_count ? timeline->runs[i] : spans_of(timeline)[i - run_count];
-        uint8_t *row = head + (1 + i) * ROW_BYTES;
-        store_u64(row, period.first_s | (uint64_t)period.last_s << 32);
-        store_u64(row + WORD_BYTES, period.value);
+    uint8_t *row = head + ROW_BYTES;
+    for (size_t i = 0; i < run_count; i++, row += ROW_BYTES) {
+        const struct timeline_run *run = &timeline->runs[i];
+        store_row(row, run->first_s, run->last_s, run->first_span);
+    }
+    for (size_t i = 0; i < count_spans(timeline); i++, row += ROW_BYTES) {
+        const struct timeline_span *span = &spans_of(timeline)[i];
+        store_row(row, span->first_s, span->last_s, span->revision);
     }
     store_u64(head,
               digest_64(head + WORD_BYTES, WORD_BYTES + count * ROW_BYTES, cluster));
@@ -296,13 +299,14 @@ bool timeline_unpack(struct timeline *timeline, uint64_t cluster, struct cs_view
     }
     for (size_t i = 0; i < count; i++) {
         const uint8_t *row = head + (1 + i) * ROW_BYTES;
-        const struct period period = {load_u32(row), load_u32(row + 4),
-                                      load_u64(row + WORD_BYTES)};
+        const uint64_t number = load_u64(row + WORD_BYTES);
         if (i >= run_count) {
-            buffer_append(&timeline->spans, &period, sizeof period);
-        } else if (period.value <= span_count &&
-                   (i == 0 || period.value >= timeline->runs[i - 1].value)) {
-            timeline->runs[timeline->run_count++] = period;
+            const struct timeline_span span = {load_u32(row), load_u32(row + 4), number};
+            buffer_append(&timeline->spans, &span, sizeof span);
+        } else if (number <= span_count &&
+                   (i == 0 || number >= timeline->runs[i - 1].first_span)) {
+            timeline->runs[timeline->run_count++] =
+                (struct timeline_run){load_u32(row), load_u32(row + 4), number};
         } else {
             timeline_fini(timeline);
             return false;

@@ -7,12 +7,13 @@
  *
  * Packed, in little-endian words of 8 bytes:
  *
- *   digest                          of all that follows, seeded with the cluster's id
+ *   digest                               of all that follows, seeded with the cluster's id
  *   run_count | span_count << 32
- *   first_s | last_s << 32, value   for each run, then for each span
+ *   first_s | last_s << 32, first_span   for each run
+ *   first_s | last_s << 32, revision     for each span
  *
- * It is valid if the digest matches, the counts are within their limits, and the runs' values do
- * not fall and do not exceed span_count. Padding may follow.
+ * It is valid if the digest matches, the counts are within their limits, and first_span does
+ * not fall and does not exceed span_count. Padding may follow.
  *
  * Thread: one owner.
  */
@@ -29,10 +30,17 @@ enum {
     TIMELINE_LAG_MS = 1000, // a state that may be older is not recorded
 };
 
-struct period { // in Unix seconds; empty if first_s > last_s
+// Both have Unix seconds, and are empty if first_s > last_s.
+struct timeline_span {
     uint32_t first_s;
     uint32_t last_s;
-    uint64_t value; // of a span: the revision; of a run: the index of its first span
+    uint64_t revision;
+};
+
+struct timeline_run {
+    uint32_t first_s;
+    uint32_t last_s;
+    uint64_t first_span; // an index
 };
 
 struct timeline_sample {
@@ -44,9 +52,9 @@ struct timeline_sample {
 };
 
 struct timeline { // all 0: empty
-    struct period runs[TIMELINE_RUNS_MAX];
+    struct timeline_run runs[TIMELINE_RUNS_MAX];
     uint32_t run_count;
-    struct cs_buffer spans; // of struct period, by rising revision
+    struct cs_buffer spans; // of struct timeline_span, by rising revision
     struct timeline_sample last;
 };
 
