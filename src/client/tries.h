@@ -2,7 +2,7 @@
  * tries.h - identifies the tries (attempts) of calls: request ids, idempotency keys and
  * session sequence numbers.
  *
- * An id encodes the call's number, try and call slot. A response thus finds its call in one step, and
+ * An id encodes the call's number, try and call slot. So a response finds its call at once, and
  * identifies the try that it belongs to.
  *
  * Thread: the client's I/O thread.

@@ -1,5 +1,5 @@
 /*
- * announcer.h - keeps this node's URL in the cluster's state, for the member list of etcd's API (N3).
+ * announcer.h - keeps this node's URL in the cluster's state, for etcd's member list (N3).
  *
  * Thread: engine only.
  */

@@ -29,56 +29,32 @@ struct row {
 #define OWN_FLAG(name, field, takes, help) {name, NULL, takes, help, OWN(field, bool)}
 #define OWN_VALUE(name, argument, field, takes, help) \
     {name, argument, takes, help, OWN(field, const char *)}
-// clang-format on
 
 static const struct row ROWS[] = {
-    OWN_VALUE("endpoints",
-              "LIST",
-              target.endpoints,
-              TAKES_NOTHING,
+    OWN_VALUE("endpoints", "LIST", target.endpoints, TAKES_NOTHING,
               "nodes, the preferred one first: their URLs,\n"
               "[http[s]://]HOST:PORT,..., or their client ports,\n"
               "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)"),
-    OWN_VALUE("config",
-              "FILE",
-              target.config,
-              TAKES_NOTHING,
+    OWN_VALUE("config", "FILE", target.config, TAKES_NOTHING,
               "take the endpoints from a configuration file (or\n"
               "CONSENS_CONFIG). Default: the nodes in CONSENS_NODES,\n"
               "or tcp://127.0.0.1:23000"),
-    OWN_VALUE("secret",
-              "FILE",
-              target.secret,
-              TAKES_NOTHING,
+    OWN_VALUE("secret", "FILE", target.secret, TAKES_NOTHING,
               "without a token, act as root with this secret (or\n"
               "CONSENS_SECRET)"),
-    OWN_VALUE("token-file",
-              "FILE",
-              target.token_file,
-              TAKES_NOTHING,
+    OWN_VALUE("token-file", "FILE", target.token_file, TAKES_NOTHING,
               "read the token from FILE (or set CONSENS_TOKEN)"),
-    OWN_VALUE("user",
-              "NAME",
-              target.user,
-              TAKES_NOTHING,
+    OWN_VALUE("user", "NAME", target.user, TAKES_NOTHING,
               "act as this user of etcd's API; also NAME:PASSWORD\n"
               "(or CONSENS_USER and CONSENS_PASSWORD)"),
-    OWN_VALUE("ca",
-              "FILE",
-              target.ca,
-              TAKES_NOTHING,
+    OWN_VALUE("ca", "FILE", target.ca, TAKES_NOTHING,
               "trust the server keys in this ca.pem instead of the\n"
               "one in the token (or CONSENS_CA)"),
     OWN_FLAG("json", is_json, TAKES_NOTHING, "print the response or the error as JSON"),
     OWN_FLAG("quiet", is_quiet, TAKES_CONDITION, "print nothing on success"),
-    OWN_VALUE("text",
-              "WORD",
-              text,
-              TAKES_VALUE,
+    OWN_VALUE("text", "WORD", text, TAKES_VALUE,
               "the value, taken literally: -, @home, -1"),
-    OWN_FLAG("at-most-once",
-             at_most_once,
-             TAKES_SESSION,
+    OWN_FLAG("at-most-once", at_most_once, TAKES_SESSION,
              "use no session: saves a round trip, but a lost\n"
              "response leaves the outcome unknown"),
 #define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
@@ -86,6 +62,7 @@ static const struct row ROWS[] = {
     REQUEST_OPTIONS(X)
 #undef X
 };
+// clang-format on
 
 enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0], OWN_COUNT = ROW_COUNT - OPTION_COUNT };
 

@@ -341,7 +341,7 @@ static void drop_results(struct idempotency *table, struct entry *entry)
     TAILQ_INSERT_BEFORE(next, rest, by_time);
 }
 
-/* Removes the call slot's previous entry, and as many bytes of large results as the new one adds. */
+/* Removes the call slot's previous entry, and as many bytes of large results as this one adds. */
 static void evict_for(struct idempotency *table, struct entry *entry)
 {
     struct entry *previous = RB_PREV(entry_tree, &table->tree, entry);

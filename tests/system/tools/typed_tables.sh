@@ -4,17 +4,11 @@
 . "$(dirname "$0")/../lib.sh"
 cd "$here/../.." || exit 1
 
+compile() { "${CC:-cc}" -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I. -fsyntax-only "$1" 2>&1; }
 refuses() { # FILE, a field in one of its rows, a field of another type
-    local command
-    read -ra command < <(/usr/bin/python3 -c '
-import json, sys
-entry = next(each for each in json.load(open("build/compile_commands.json")) if each["file"].endswith(sys.argv[1]))
-words = entry.get("arguments") or entry["command"].split()
-print(words[0], *(word for word in words if word.startswith(("-I", "-D", "-std", "-isystem"))))' "$1")
-    "${command[@]}" -fsyntax-only "$1" 2>"$work/out"
-    is "$1 compiles" 0 $?
+    is "$1 compiles" '' "$(compile "$1")"
     sed "0,/$2/s//$3/" "$1" >"$work/wrong.c"
-    like '... but not with the wrong field' '_Generic|generic association' "$("${command[@]}" -fsyntax-only "$work/wrong.c" 2>&1)"
+    like "$3 does not" '_Generic|generic association' "$(compile "$work/wrong.c")"
 }
 
 refuses src/config/schema.c 'MILLIS(heartbeat_ms' 'MILLIS(log_interval_ms'
