@@ -8,7 +8,7 @@
 
 enum {
     CHANGES_MS = 100,       // minimum interval between reports of a new limit
-    REPEAT_MS = 10 * 1000,  // without a change, as frames get lost and nodes restart
+    REPEAT_MS = 10 * 1000,  // without a change, as frames get lost
     RESTART_MS = 60 * 1000, // the disk limit of an unheard node counts this long
 };
 
@@ -88,6 +88,12 @@ void reports_receive(struct replica *replica, const struct wire_report *report)
         .is_confined = is_confined,
         .is_for_disk = report->is_for_disk != 0,
     };
+    // A node that has restarted within a heartbeat was never missed, but has forgotten all limits.
+    uint64_t boot = paxos_member_of(replica->core, report->from).boot;
+    if (boot != reports->boots[report->from]) {
+        reports->boots[report->from] = boot;
+        reports->reported_mask &= ~(1u << report->from);
+    }
     reports->checkpoints.voters = replica->view.voters;
     if (report->slot == WIRE_SLOT_SAVING) {
         reports->peer_saving_ms = replica->now_ms;

@@ -172,6 +172,23 @@ static void the_limit_of_a_disk_outlasts_a_restart_of_its_node(void **state)
     nodes_free(&nodes);
 }
 
+static void a_node_that_restarts_unnoticed_is_told_the_limits_again(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    uint32_t small = 0;
+    struct nodes *nodes = begin(&leader, &small);
+    uint32_t other = 3 - leader - small;
+    struct replica *replica = nodes->node[other].replica;
+    // The traces of a restart: it has forgotten the limit, and its peer knows an earlier boot.
+    replica->reports.limits[small].bytes_max = UINT64_MAX;
+    replica->reports.reported_mask = 0;
+    nodes->node[small].replica->reports.boots[other]--;
+    nodes_run(nodes, 500);
+    assert_int_equal(replica_state_limit(replica).bytes_max, LIMIT_BYTES);
+    nodes_free(&nodes);
+}
+
 static void confine(struct nodes *nodes, uint32_t seat)
 {
     nodes->node[seat].replica->space.budget.is_confined = true;
@@ -265,6 +282,7 @@ int main(void)
         cmocka_unit_test(the_refusal_names_the_setting_that_limits_the_data),
         cmocka_unit_test(a_queue_of_small_writes_does_not_pass_the_limit),
         cmocka_unit_test(a_node_that_is_not_heard_sets_no_limit),
+        cmocka_unit_test(a_node_that_restarts_unnoticed_is_told_the_limits_again),
         cmocka_unit_test(the_limit_of_a_disk_outlasts_a_restart_of_its_node),
         cmocka_unit_test(a_filled_volume_limits_the_state_only_if_a_quorum_needs_it),
         cmocka_unit_test(an_earlier_release_is_told_that_the_disk_is_full),

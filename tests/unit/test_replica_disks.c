@@ -96,6 +96,16 @@ static void a_follower_lets_go_only_while_the_others_store(void **state)
     expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "or bring back n");
 }
 
+static void a_leader_whose_last_segment_is_for_deletes_names_its_disk(void **state)
+{
+    (void)state;
+    replica_at(rig.leader)->space =
+        (struct space){.is_asking = true, .budget.is_stuck = true};
+    replica_at(rig.follower)->reports.limits[rig.follower].bytes_max = 1
+                                                                       << 30; // of memory
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 10), CS_DISK_FULL);
+}
+
 static bool loses_link_to_other(void *context, const struct nodes_frame *frame)
 {
     (void)context;
@@ -255,6 +265,7 @@ int main(void)
         TEST(a_full_node_that_cannot_catch_up_after_its_start_has_a_status),
         TEST(a_full_leader_hands_over_without_a_refusal),
         TEST(a_full_follower_wins_no_election),
+        TEST(a_leader_whose_last_segment_is_for_deletes_names_its_disk),
         TEST(a_full_leader_refuses_values_after_a_failed_handover),
         TEST(a_full_majority_keeps_its_last_space_for_deletes),
         TEST(a_full_follower_refuses_values_while_the_quorum_needs_it),

@@ -201,11 +201,14 @@ void responder_finish(struct responder *responder,
 
 /* ---- errors ---- */
 
-/* Nodes refuse growth with MEMORY_FULL. Clients get DISK_FULL if a disk sets the limit. */
+/* Nodes refuse growth with MEMORY_FULL. Clients get DISK_FULL unless a memory limit explains it. */
 static enum cs_status for_client(const struct replica *replica, enum cs_status status)
 {
-    bool is_disk = status == CS_MEMORY_FULL && replica_state_limit(replica).is_for_disk;
-    return is_disk ? CS_DISK_FULL : status;
+    if (status != CS_MEMORY_FULL) {
+        return status;
+    }
+    struct state_limit limit = replica_state_limit(replica);
+    return limit.is_for_disk || limit.bytes_max == UINT64_MAX ? CS_DISK_FULL : status;
 }
 
 static void set_overloaded(const struct responder *responder,
