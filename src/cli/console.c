@@ -37,6 +37,12 @@ int console_flush(int code)
     return code;
 }
 
+int console_fail(const char *command, int code, const struct error *error)
+{
+    log_message("consens %s: %s", command, error->text);
+    return code;
+}
+
 void console_sanitize(char *text)
 {
     escape_mask(text, strlen(text));

@@ -7,6 +7,7 @@
 #define CONSENS_CLI_CONSOLE_H
 
 #include "base/bytes.h"
+#include "base/error.h"
 
 enum { CONSOLE_SILENT_WAIT_MS = 500 }; // a shorter wait needs no message
 
@@ -16,6 +17,9 @@ void console_write(const void *data, size_t bytes);
 void console_print(struct cs_buffer *text);
 /* Returns `code`, or reports that a write to stdout has failed and returns CLI_IO_ERROR. */
 int console_flush(int code);
+
+/* Prints "consens COMMAND: ERROR" to stderr, and returns `code`. */
+int console_fail(const char *command, int code, const struct error *error);
 
 /* Masks control characters, so that text from a node cannot send commands to the terminal. */
 void console_sanitize(char *text);

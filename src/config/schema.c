@@ -166,12 +166,6 @@ static bool is_section(const char *path)
     return false;
 }
 
-static void store_durability(const struct value *value, struct settings *settings)
-{
-    settings->log_durability = (uint32_t)value->number;
-    settings->log_interval_ms = (uint32_t)value->interval_ms;
-}
-
 // Copies bytes: the compiler does not know the type and alignment of a field in the table.
 static void store(const struct schema_key *key,
                   const struct value *value,
@@ -210,7 +204,8 @@ static void store(const struct schema_key *key,
         break;
     case VALUE_DURABILITY:
         CHECK(settings != NULL);
-        store_durability(value, settings);
+        settings->log_durability = number;
+        settings->log_interval_ms = (uint32_t)value->interval_ms;
         break;
     case VALUE_COUNT:
     case VALUE_LEVEL:

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { DIGITS_MAX = 15, BOUND_BYTES = 32, EXPECTED_BYTES = 160 };
+enum { DIGITS_MAX = 15 };
 
 static const char *const LEVELS[] = {"error", "warn", "info", "debug"}; // enum log_level
 static const char INTERVAL[] = "interval:";
@@ -28,7 +28,7 @@ static const struct unit BYTE_UNITS[] = {{"G", 1U << 30},
                                          {"", 1}};
 // Minutes are never printed: 1m is easily misread as 1ms.
 static const struct unit TIME_UNITS[] = {{"h", 3600000}, {"s", 1000}, {"ms", 1}};
-enum { BYTE_UNIT_COUNT = 4, TIME_UNIT_COUNT = 3 };
+static const struct unit NO_UNITS[] = {{"", 1}};
 
 static bool parse_address(const struct value_rule *rule,
                           const char *text,
@@ -182,70 +182,65 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
     return false;
 }
 
+struct quantity {
+    char text[32];
+};
+
 // Formats the number in the largest unit that divides it. The last of `units` has factor 1.
-static void format_number(uint64_t number,
-                          const struct unit *units,
-                          size_t unit_count,
-                          char *out_text,
-                          size_t text_bytes)
+static struct quantity format_number(uint64_t number, const struct unit *units)
 {
-    size_t i = 0;
-    while (i + 1 < unit_count && (number == 0 || number % units[i].factor != 0)) {
-        i++;
+    struct quantity shown;
+    const struct unit *unit = units;
+    while (unit->factor > 1 && (number == 0 || number % unit->factor != 0)) {
+        unit++;
     }
-    (void)snprintf(out_text, text_bytes, "%llu%s",
-                   (unsigned long long)(number / units[i].factor), units[i].suffix);
+    (void)snprintf(shown.text, sizeof shown.text, "%llu%s",
+                   (unsigned long long)(number / unit->factor), unit->suffix);
+    return shown;
 }
 
-static void describe_expected(const struct value_rule *rule, char *out_expected)
+static void add_expected(const struct value_rule *rule, struct error *out)
 {
     bool is_bytes = rule->type == VALUE_BYTES || rule->type == VALUE_MEMORY;
     const struct unit *units = is_bytes ? BYTE_UNITS : TIME_UNITS;
-    size_t unit_count = is_bytes ? BYTE_UNIT_COUNT : TIME_UNIT_COUNT;
-    char min[BOUND_BYTES] = "";
-    char max[BOUND_BYTES] = "";
-    format_number(rule->min, units, unit_count, min, sizeof min);
-    format_number(rule->max, units, unit_count, max, sizeof max);
+    const struct quantity min = format_number(rule->min, units);
+    const struct quantity max = format_number(rule->max, units);
 
     switch (rule->type) {
     case VALUE_TEXT:
-        (void)snprintf(
-            out_expected, EXPECTED_BYTES,
-            "1 to %llu characters, without double quotes or control characters",
-            (unsigned long long)rule->max);
+        error_add(out,
+                  "1 to %llu characters, without double quotes or control characters",
+                  (unsigned long long)rule->max);
         break;
     case VALUE_BOOL:
-        (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1");
+        error_add(out, "0 or 1");
         break;
     case VALUE_JOIN:
-        (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1, only, or a member's URL");
+        error_add(out, "0 or 1, only, or a member's URL");
         break;
     case VALUE_COUNT:
-        (void)snprintf(out_expected, EXPECTED_BYTES, "a whole number from %llu to %llu",
-                       (unsigned long long)rule->min, (unsigned long long)rule->max);
+        error_add(out, "a whole number from %llu to %llu", (unsigned long long)rule->min,
+                  (unsigned long long)rule->max);
         break;
     case VALUE_BYTES:
-        (void)snprintf(out_expected, EXPECTED_BYTES,
-                       "a size from %s to %s (units: K, M, G or Ki, Mi, Gi)%s", min, max,
-                       rule->multiple == 0 ? "" : ", a multiple of 4K");
+        error_add(out, "a size from %s to %s (units: K, M, G or Ki, Mi, Gi)%s", min.text,
+                  max.text, rule->multiple == 0 ? "" : ", a multiple of 4K");
         break;
     case VALUE_MEMORY:
-        (void)snprintf(
-            out_expected, EXPECTED_BYTES,
+        error_add(
+            out,
             "a size from %s (units: K, M, G or Ki, Mi, Gi), or a percentage such as 60%%",
-            min);
+            min.text);
         break;
     case VALUE_DURATION:
-        (void)snprintf(out_expected, EXPECTED_BYTES,
-                       "a duration from %s to %s%s (units: ms, s, m, h, d)", min, max,
-                       rule->min <= 50 ? " such as 50ms or 2s" : "");
+        error_add(out, "a duration from %s to %s%s (units: ms, s, m, h, d)", min.text,
+                  max.text, rule->min <= 50 ? " such as 50ms or 2s" : "");
         break;
     case VALUE_DURABILITY:
-        (void)snprintf(out_expected, EXPECTED_BYTES,
-                       "sync, interval:TIME (%s to %s) or none", min, max);
+        error_add(out, "sync, interval:TIME (%s to %s) or none", min.text, max.text);
         break;
     case VALUE_LEVEL:
-        (void)snprintf(out_expected, EXPECTED_BYTES, "error, warn, info or debug");
+        error_add(out, "error, warn, info or debug");
         break;
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
@@ -268,35 +263,24 @@ bool value_parse(const struct value_rule *rule,
         return parse_advertised(rule, text, out_value, out_error);
     }
     if (!parse_kind(rule, text, &value)) {
-        char expected[EXPECTED_BYTES] = "";
-        describe_expected(rule, expected);
-        return error_set(out_error, "\"%.64s\" is invalid: expected %s", text, expected);
+        (void)error_set(out_error, "\"%.64s\" is invalid: expected ", text);
+        add_expected(rule, out_error);
+        return false;
     }
     *out_value = value;
     return true;
 }
 
-static void format_memory(uint64_t number, char *out_text, size_t text_bytes)
-{
-    if (number <= VALUE_SHARE_MAX) {
-        (void)snprintf(out_text, text_bytes, "\"%llu%%\"", (unsigned long long)number);
-    } else {
-        format_number(number, BYTE_UNITS, BYTE_UNIT_COUNT, out_text, text_bytes);
-    }
-}
-
 static void
 format_durability(const struct value *value, char *out_text, size_t text_bytes)
 {
-    char interval[BOUND_BYTES] = "";
-    format_number(value->interval_ms, TIME_UNITS, TIME_UNIT_COUNT, interval,
-                  sizeof interval);
     switch ((enum settings_durability)value->number) {
     case SETTINGS_SYNC:
         (void)snprintf(out_text, text_bytes, "\"sync\"");
         break;
     case SETTINGS_INTERVAL:
-        (void)snprintf(out_text, text_bytes, "\"%s%s\"", INTERVAL, interval);
+        (void)snprintf(out_text, text_bytes, "\"%s%s\"", INTERVAL,
+                       format_number(value->interval_ms, TIME_UNITS).text);
         break;
     case SETTINGS_NONE:
         (void)snprintf(out_text, text_bytes, "\"none\"");
@@ -309,6 +293,7 @@ void value_format(const struct value_rule *rule,
                   char *out_text,
                   size_t text_bytes)
 {
+    const bool is_unset = value->number < rule->min; // an optional count or duration
     switch (rule->type) {
     case VALUE_TEXT:
     case VALUE_ADDRESS:
@@ -326,26 +311,22 @@ void value_format(const struct value_rule *rule,
         break;
     case VALUE_BOOL:
     case VALUE_COUNT:
-        if (value->number < rule->min) { // an optional key that is not set
-            (void)snprintf(out_text, text_bytes, "\"\"");
-        } else {
-            (void)snprintf(out_text, text_bytes, "%llu",
-                           (unsigned long long)value->number);
-        }
+        (void)snprintf(out_text, text_bytes, "%s",
+                       is_unset ? "\"\"" : format_number(value->number, NO_UNITS).text);
         break;
     case VALUE_BYTES:
-        format_number(value->number, BYTE_UNITS, BYTE_UNIT_COUNT, out_text, text_bytes);
-        break;
     case VALUE_MEMORY:
-        format_memory(value->number, out_text, text_bytes);
+        if (rule->type == VALUE_MEMORY && value->number <= VALUE_SHARE_MAX) {
+            (void)snprintf(out_text, text_bytes, "\"%llu%%\"",
+                           (unsigned long long)value->number);
+        } else {
+            (void)snprintf(out_text, text_bytes, "%s",
+                           format_number(value->number, BYTE_UNITS).text);
+        }
         break;
     case VALUE_DURATION:
-        if (value->number < rule->min) { // an optional key that is not set
-            (void)snprintf(out_text, text_bytes, "\"\"");
-        } else {
-            format_number(value->number, TIME_UNITS, TIME_UNIT_COUNT, out_text,
-                          text_bytes);
-        }
+        (void)snprintf(out_text, text_bytes, "%s",
+                       is_unset ? "\"\"" : format_number(value->number, TIME_UNITS).text);
         break;
     case VALUE_DURABILITY:
         format_durability(value, out_text, text_bytes);

@@ -101,24 +101,19 @@ static struct error describe_failure(const struct keep *keep)
 
 /* ---- the member list ---- */
 
-static bool has_text(const json_t *object, const char *field, const char *text)
-{
-    return view_is_text(in_json_view(json_object_get(object, field)), text);
-}
-
 static enum rank rank_other(const struct keep *keep,
                             const json_t *body,
                             const json_t *row,
                             const char *name)
 {
-    if (keep->remote->keep.removes && has_text(body, "node", name)) {
+    if (keep->remote->keep.removes && member_rows_has(body, "node", name)) {
         return RANK_CONTACT;
     }
-    return has_text(row, "membership", "learner") ? RANK_LEARNER
-           : has_text(row, "role", "unheard")     ? RANK_DOWN
-           : has_text(body, "leader", name)       ? RANK_LEADER
-           : has_text(row, "role", "follower")    ? RANK_FIT
-                                                  : RANK_UNFIT;
+    return member_rows_has(row, "membership", "learner") ? RANK_LEARNER
+           : member_rows_has(row, "role", "unheard")     ? RANK_DOWN
+           : member_rows_has(body, "leader", name)       ? RANK_LEADER
+           : member_rows_has(row, "role", "follower")    ? RANK_FIT
+                                                         : RANK_UNFIT;
 }
 
 static bool read_member(const struct keep *keep,
@@ -130,7 +125,7 @@ static bool read_member(const struct keep *keep,
     if (name == NULL || strlen(name) >= sizeof out->name) {
         return false;
     }
-    *out = (struct member){.is_replica = has_text(row, "membership", "replica")};
+    *out = (struct member){.is_replica = member_rows_has(row, "membership", "replica")};
     memcpy(out->name, name, strlen(name) + 1);
     for (int i = 0; i < keep->names.count; i++) {
         out->is_named = out->is_named || member_rows_is_name(keep->names.values[i], name);

@@ -25,7 +25,7 @@ bool member_rows_is_name(const char *given, const char *name)
             strcmp(given + sizeof HOST - 1, name + sizeof NUMERIC - 1) == 0);
 }
 
-static bool has_text(const json_t *member, const char *field, const char *text)
+bool member_rows_has(const json_t *member, const char *field, const char *text)
 {
     return view_is_text(in_json_view(json_object_get(member, field)), text);
 }
@@ -99,14 +99,14 @@ static void add_role(const json_t *member, struct cs_buffer *out)
         {NULL, "voter", "unknown", TONE_WARNING},
     };
     size_t i = 0;
-    while (WORDS[i].field != NULL && !has_text(member, "role", WORDS[i].field)) {
+    while (WORDS[i].field != NULL && !member_rows_has(member, "role", WORDS[i].field)) {
         i++;
     }
     const bool is_stuck = WORDS[i].tone == TONE_GOOD && cannot_serve(member);
     text_format(out, "%s\t",
-                has_text(member, "membership", "learner")   ? "learner"
-                : has_text(member, "membership", "replica") ? "replica"
-                                                            : WORDS[i].role);
+                member_rows_has(member, "membership", "learner")   ? "learner"
+                : member_rows_has(member, "membership", "replica") ? "replica"
+                                                                   : WORDS[i].role);
     terminal_paint(out, is_stuck ? TONE_BAD : WORDS[i].tone,
                    view_of_text(is_stuck ? "cannot serve" : WORDS[i].state));
 }

@@ -16,6 +16,9 @@ json_t *member_rows_read(struct cs_view json);
 /* True if a person means `name` by `given`. As on the nodes, localhost:PORT is 127.0.0.1:PORT. */
 bool member_rows_is_name(const char *given, const char *name);
 
+/* True if this field of a member, or of the whole response, is that string. */
+bool member_rows_has(const json_t *member, const char *field, const char *text);
+
 /* These append a table. For a pipe: the fields of JSON, as scripts know them. */
 void member_rows_add_fields(const json_t *members, struct cs_buffer *out);
 /* For a terminal: the words of the web page, and what they leave out. */

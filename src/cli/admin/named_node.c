@@ -42,17 +42,11 @@ aim(const json_t *body, const char *name, struct target *target, struct error *o
 /* Asks any node for the members' addresses, and then connects to the named one alone. */
 int named_node_connect(const struct remote *remote, consens_client_t **out_client)
 {
-    consens_future_t *future = NULL;
+    json_t *body = NULL;
     *out_client = NULL;
-    int code = remote_call(remote, remote_request(OP_MEMBERS, NULL), NULL, &future);
-    if (code != CLI_OK) {
-        return code;
-    }
-    const struct consens_answer *answer = consens_future_get(future);
-    json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
     struct target target;
     struct error error;
-    code = remote_check(remote, answer);
+    int code = remote_call_json(remote, OP_MEMBERS, &body);
     code = code == CLI_OK ? target_find(remote->command, &remote->target, &target) : code;
     if (code == CLI_OK && aim(body, remote->node, &target, &error)) {
         *out_client = target_connect(&target, 1);
@@ -61,6 +55,5 @@ int named_node_connect(const struct remote *remote, consens_client_t **out_clien
         log_message("consens %s: %s", remote->command, error.text);
     }
     json_decref(body);
-    consens_future_destroy(&future);
     return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
 }

@@ -5,7 +5,6 @@
  * the others nor the exit. No token is sent, so certificates are not verified.
  */
 #include "base/clock.h"
-#include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/url.h"
@@ -312,6 +311,5 @@ int cli_run_ready(int argc, char **argv)
         error_add(&error, ". %s", endpoints.items[0].advice);
     }
     console_sanitize(error.text);
-    log_message("consens ready: %s", error.text);
-    return NOT_READY;
+    return console_fail("ready", NOT_READY, &error);
 }

@@ -5,11 +5,11 @@
  */
 #include "node/starting/recover.h"
 #include "base/json.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "cli/admin/offline.h"
 #include "cli/admin/recover_newest.h"
 #include "cli/commands.h"
+#include "cli/console.h"
 #include "cli/options.h"
 #include "cli/output.h"
 #include "cli/remote/hints.h"
@@ -488,10 +488,7 @@ static int name_newest(const struct recovery *recovery, const struct cli_argumen
     } else {
         code = recover_print_newest(files, recovery->is_json, &error);
     }
-    if (code != CLI_OK) {
-        log_message("consens recover: %s", error.text);
-    }
-    return code;
+    return code == CLI_OK ? code : console_fail("recover", code, &error);
 }
 
 #define FIELD(name) CLI_FIELD(struct recovery, name)
@@ -550,8 +547,5 @@ int cli_run_recover(int argc, char **argv)
         error_add(&error, ". But first look for a node's subdirectory, such as n1: pass "
                           "that as --data, or use --config FILE --node NAME");
     }
-    if (code != CLI_OK) {
-        log_message("consens recover: %s", error.text);
-    }
-    return code;
+    return code == CLI_OK ? code : console_fail("recover", code, &error);
 }

@@ -382,8 +382,7 @@ static int run(uint32_t subcommand, int argc, char **argv)
     const char *path = arguments->values[0];
     struct error error;
     if (!backup_check_wrapping(path, &error)) {
-        log_message("consens snapshot: %s", error.text);
-        return CLI_DAMAGED;
+        return console_fail("snapshot", CLI_DAMAGED, &error);
     }
     if (given.remote.target.config != NULL) {
         given.source.file = given.remote.target.config;

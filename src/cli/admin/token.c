@@ -206,8 +206,7 @@ static int print_new(const struct remote *remote)
     struct error error = {0};
     token_format(&token, text);
     if (!credential_from_token(text, remote->target.ca, &credential, &error)) {
-        log_message("consens token new: %s", error.text);
-        return CLI_USAGE;
+        return console_fail("token new", CLI_USAGE, &error);
     }
     memcpy(token.server_key, credential.keys[0].server_key, CURVE_KEY_BYTES);
     print_token(remote, NULL, &token);
@@ -234,25 +233,11 @@ static bool read_declared(const char *path, struct token *out_token)
     return is_read;
 }
 
-/* Runs a request without arguments. The caller releases *out_body, which may be NULL. */
-static int ask_json(const struct remote *remote, enum op operation, json_t **out_body)
-{
-    consens_future_t *future = NULL;
-    int code = remote_call(remote, remote_request(operation, NULL), NULL, &future);
-    if (code == CLI_OK) {
-        const struct consens_answer *answer = consens_future_get(future);
-        code = remote_check(remote, answer);
-        *out_body = in_json_load(view_of(answer->value, answer->value_bytes));
-    }
-    consens_future_destroy(&future);
-    return code;
-}
-
 /* Refuses to remove the caller, who could not add itself again. */
 static int remove_other(const struct remote *remote, const char *name)
 {
     json_t *caller = NULL;
-    int code = ask_json(remote, OP_WHOAMI, &caller);
+    int code = remote_call_json(remote, OP_WHOAMI, &caller);
     const char *own = json_string_value(json_object_get(caller, "name"));
     bool is_own = caller == NULL || (own != NULL && strcmp(own, name) == 0);
     json_decref(caller);
@@ -316,7 +301,7 @@ static int replace(const struct remote *remote,
                    const struct consens_answer *refusal)
 {
     json_t *status = NULL;
-    int code = ask_json(remote, OP_STATUS, &status);
+    int code = remote_call_json(remote, OP_STATUS, &status);
     json_int_t level = json_integer_value(json_object_get(status, "cluster_level"));
     json_decref(status);
     if (code != CLI_OK) {

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "base/log.h"
+#include "cli/console.h"
 #include "cli/deliver/mirror.h"
 #include "cli/deliver/target_dir.h"
 #include "cli/jobs/job.h"
@@ -372,8 +373,7 @@ int cli_run_sync(struct remote *remote)
         return CLI_USAGE;
     }
     if (!target_dir_init(&sync.dir, remote->arguments.values[1], &error)) {
-        log_message("consens sync: %s", error.text);
-        return CLI_USAGE;
+        return console_fail("sync", CLI_USAGE, &error);
     }
     sync.dir.has_reload = remote->child_argv != NULL;
     int code = read_mode(options->mode, &sync.dir.file_mode) &&

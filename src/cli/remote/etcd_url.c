@@ -37,8 +37,7 @@ static const char DENIAL_ADVICE[] =
 static int fail(const struct etcd_url *url, int code, struct error *why)
 {
     console_sanitize(why->text);
-    log_message("consens %s: %s", url->remote->command, why->text);
-    return code;
+    return console_fail(url->remote->command, code, why);
 }
 
 /* A request has failed. With --json, `status` prints that as on the native port. */

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cli/admin/snapshot_series.h"
+#include "cli/console.h"
 #include "cli/remote/canvass.h"
 #include "cli/remote/local_time.h"
 
@@ -31,8 +32,7 @@ static int find(const struct remote *remote,
             return CLI_OK;
         }
     }
-    log_message("consens %s: %s", remote->command, error.text);
-    return CLI_NOT_APPLIED;
+    return console_fail(remote->command, CLI_NOT_APPLIED, &error);
 }
 
 int from_apply(struct remote *remote)

@@ -10,6 +10,7 @@
 #include "cli/remote/items.h"
 #include "cli/remote/sources.h"
 #include "client/request.h"
+#include "wire/in_json.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -253,6 +254,19 @@ int remote_call(const struct remote *remote,
     }
     consens_request_destroy(&request);
     consens_client_destroy(&own);
+    return code;
+}
+
+int remote_call_json(const struct remote *remote, uint32_t operation, json_t **out_body)
+{
+    consens_future_t *future = NULL;
+    int code = remote_call(remote, remote_request(operation, NULL), NULL, &future);
+    if (code == CLI_OK) {
+        const struct consens_answer *answer = consens_future_get(future);
+        code = remote_check(remote, answer);
+        *out_body = in_json_load(view_of(answer->value, answer->value_bytes));
+    }
+    consens_future_destroy(&future);
     return code;
 }
 

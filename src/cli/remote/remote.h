@@ -15,6 +15,7 @@
 #include "config/value.h"
 
 #include <consens/client.h>
+#include <jansson.h>
 
 struct token_rights { // the options of `token add`
     struct cli_list read;
@@ -134,6 +135,12 @@ int remote_call(const struct remote *remote,
 int remote_exit_code(const struct consens_answer *answer);
 /* Prints a failure to stderr or, with --json, to stdout. Returns the exit code. */
 int remote_check(const struct remote *remote, const struct consens_answer *answer);
+
+/*
+ * Calls and checks an operation that has no arguments and returns JSON. The caller sets *out_body
+ * to NULL before, and passes it to json_decref() afterwards. It may remain NULL.
+ */
+int remote_call_json(const struct remote *remote, uint32_t operation, json_t **out_body);
 
 /* Prints a response to stdout, without flushing. */
 typedef void remote_printer(const struct remote *remote,

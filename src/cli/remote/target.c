@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/console.h"
 #include "cli/remote/advice.h"
 #include "cli/remote/input.h"
 #include "cli/remote/sources.h"
@@ -30,12 +31,6 @@ enum {
 _Static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path fits");
 
 /* ---- options and variables --------------------------------------------------------- */
-
-static int fail(const char *command, int code, const struct error *error)
-{
-    log_message("consens %s: %s", command, error->text);
-    return code;
-}
 
 static bool parse_token_file(const char *path, struct token *out, struct error *out_error)
 {
@@ -170,17 +165,17 @@ int target_load_secrets(const char *command,
     sources_read(options, &sources);
     if ((sources.config == NULL && sources.secret == NULL) ||
         !sources_load_settings(&sources, &settings, &error)) {
-        return fail(command, CLI_USAGE, &error);
+        return console_fail(command, CLI_USAGE, &error);
     }
     if (settings_security(&settings) == SETTINGS_OPEN) {
         (void)error_set(&error,
                         "%s does not set cluster/secret, so the cluster has no tokens",
                         sources.config);
-        return fail(command, CLI_USAGE, &error);
+        return console_fail(command, CLI_USAGE, &error);
     }
     if (!secrets_load(settings.secret, out_secrets, &error)) {
         error_add(&error, ". " ADVICE_SECRET);
-        return fail(command, CLI_DENIED, &error);
+        return console_fail(command, CLI_DENIED, &error);
     }
     return CLI_OK;
 }
@@ -441,7 +436,7 @@ int target_find(const char *command,
         return CLI_NOT_APPLIED;
     }
     int code = find(options, out_target, &error);
-    return code == CLI_OK ? code : fail(command, code, &error);
+    return code == CLI_OK ? code : console_fail(command, code, &error);
 }
 
 consens_client_t *target_connect(const struct target *target, uint32_t mask)
@@ -457,7 +452,7 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
     }
     consens_client_t *client = client_new(&chosen, &target->credential, &error);
     if (client == NULL) {
-        (void)fail(target->command, CLI_USAGE, &error);
+        (void)console_fail(target->command, CLI_USAGE, &error);
         return NULL;
     }
     client_bind(client, true); // a command's later requests build on its earlier results
@@ -518,7 +513,7 @@ static int read_account(const char *command, struct target_options *options)
                         ? options->token_file != NULL
                         : has_token && environment_read("CONSENS_USER", user) != NULL;
     return has_both || !account_read(options->user, &options->account, &error)
-               ? fail(command, CLI_USAGE, &error)
+               ? console_fail(command, CLI_USAGE, &error)
                : CLI_OK;
 }
 
@@ -531,7 +526,7 @@ int target_read_credential(const char *command, struct target_options *options)
     }
     if (!parse_token_file(options->token_file, &token, &error)) {
         error_add(&error, ". " ADVICE_TOKEN);
-        return fail(command, CLI_DENIED, &error);
+        return console_fail(command, CLI_DENIED, &error);
     }
     token_format(&token, options->token);
     return CLI_OK;

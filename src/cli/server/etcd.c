@@ -101,12 +101,6 @@ static bool redirect_log(const struct as_etcd_raw_settings *raw, struct error *o
 
 /* ---- the command ---- */
 
-static int fail(int code, const struct error *error)
-{
-    log_message("consens etcd: %s", error->text);
-    return code;
-}
-
 static int serve(const struct settings_source *source)
 {
     struct settings settings;
@@ -115,16 +109,16 @@ static int serve(const struct settings_source *source)
     as_etcd_report_sources(source->as_etcd);
     int code = settings_load(source, &settings, error.text, sizeof error.text);
     if (code != 0) {
-        return fail(code, &error);
+        return console_fail("etcd", code, &error);
     }
     if (!redirect_log(source->as_etcd, &error)) {
-        return fail(CLI_USAGE, &error);
+        return console_fail("etcd", CLI_USAGE, &error);
     }
     as_etcd_report(source->as_etcd, &settings);
     etcd_package_warn(settings.as_etcd.directory);
     code = takeover_prepare(&settings, &error);
     if (code != 0) {
-        return fail(code, &error);
+        return console_fail("etcd", code, &error);
     }
     log_set_name(settings.nodes[settings.node_index].name);
     log_set_glossary("as_etcd", AS_ETCD_GLOSSARY);
@@ -146,7 +140,7 @@ int cli_run_etcd(int argc, char **argv)
     source.as_etcd = &raw;
     if (!as_etcd_gather(argv + 1, source.variables, &raw, &error) ||
         !as_etcd_choose_ports(&raw, &error)) {
-        return fail(CLI_USAGE, &error);
+        return console_fail("etcd", CLI_USAGE, &error);
     }
     return raw.wants_help      ? CLI_SHOW_HELP
            : raw.wants_version ? print_version()

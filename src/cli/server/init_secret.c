@@ -4,8 +4,8 @@
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): renameat2, mkostemp
 #include "base/hex.h"
-#include "base/log.h"
 #include "cli/commands.h"
+#include "cli/console.h"
 #include "cli/output.h"
 #include "cli/remote/input.h"
 #include "crypto/authority.h"
@@ -126,8 +126,5 @@ int cli_init_secret(const char *secret, const char *ca)
     if (code == CLI_OK && ca != NULL) {
         code = provide_ca(ca, &secrets, &error);
     }
-    if (code != CLI_OK) {
-        log_message("consens init: %s", error.text);
-    }
-    return code;
+    return code == CLI_OK ? code : console_fail("init", code, &error);
 }

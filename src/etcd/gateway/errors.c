@@ -51,8 +51,7 @@ enum etcd_code errors_code_of(const struct refusal *refusal)
 
 void errors_put(struct cs_buffer *out, enum etcd_code code, const char *text)
 {
-    struct json json = json_over(out);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(out);
     json_put_text(&json, "error", text);
     json_put_text(&json, "message", text);
     json_put_u64(&json, "code", code);
@@ -62,9 +61,8 @@ void errors_put(struct cs_buffer *out, enum etcd_code code, const char *text)
 /* A stream may have sent its HTTP status already, so its last object carries the error. */
 void errors_put_in_stream(struct cs_buffer *out, enum etcd_code code, const char *text)
 {
-    struct json json = json_over(out);
+    struct json json = json_open_line(out);
     int status = errors_http_status(code);
-    json_open_object(&json, NULL);
     json_open_object(&json, "error");
     json_put_u64(&json, "grpc_code", code);
     json_put_u64(&json, "http_code", (uint64_t)status);

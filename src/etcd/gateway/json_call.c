@@ -372,8 +372,7 @@ void json_call_read_page(struct json_call *adapter, struct cs_view body)
 {
     struct cs_buffer message = {0};
     if (adapter->method->request == &pb__put_request__descriptor) {
-        struct json json = json_over(&message);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&message);
         json_put_base64(&json, "value", body);
         json_close_object(&json);
     }

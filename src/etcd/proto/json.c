@@ -292,13 +292,7 @@ static bool read_fields(const struct reader *reader, json_t *from, ProtobufCMess
 
 bool json_has_message(struct cs_view text)
 {
-    for (size_t i = 0; i < text.bytes; i++) {
-        uint8_t byte = text.data[i];
-        if (byte != ' ' && byte != '\t' && byte != '\r' && byte != '\n') {
-            return true;
-        }
-    }
-    return false;
+    return text_trim_whitespace(text).bytes > 0;
 }
 
 // The offset after the string whose first byte is at `at`.
@@ -427,9 +421,7 @@ static void put_enum(struct json *json,
     if (named != NULL) {
         json_put_text(json, name, named->name);
     } else {
-        char digits[16];
-        (void)snprintf(digits, sizeof digits, "%d", number);
-        json_put_raw(json, name, view_of_text(digits));
+        json_put_i64(json, name, number);
     }
 }
 

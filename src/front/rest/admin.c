@@ -9,21 +9,6 @@
 #include "wire/endpoints.h"
 #include "wire/member_list.h"
 
-static struct json open_body(struct exchange *exchange)
-{
-    struct json json = json_over(&exchange->body);
-    json.out->bytes = 0;
-    json_open_object(&json, NULL);
-    return json;
-}
-
-static bool close_body(struct exchange *exchange, struct json *json)
-{
-    json_close_line(json);
-    serve_put_body(exchange, CONTENT_JSON, view_of_buffer(json->out));
-    return true;
-}
-
 // For operations whose response is JSON already.
 static bool forward(struct exchange *exchange, uint32_t operation)
 {
@@ -37,7 +22,7 @@ static bool forward(struct exchange *exchange, uint32_t operation)
 
 static struct json open_confirmation(struct exchange *exchange, const char *name)
 {
-    struct json json = open_body(exchange);
+    struct json json = serve_open_json(exchange);
     json_put_bool(&json, name, true);
     json_put_text(&json, "node", exchange->labels.node);
     return json;
@@ -48,7 +33,7 @@ bool admin_serve_status(struct exchange *exchange)
     if (serve_check_start(exchange)) {
         return forward(exchange, OP_STATUS);
     }
-    struct json json = open_body(exchange);
+    struct json json = serve_open_json(exchange);
     json_put_text(&json, "node", exchange->labels.node);
     json_put_text(&json, "role", "starting");
     json_put_null(&json, "leader");
@@ -61,7 +46,7 @@ bool admin_serve_status(struct exchange *exchange)
                     exchange->labels.node);
     json_put_text(&json, "health", "down");
     json_put_text(&json, "summary", summary.text);
-    return close_body(exchange, &json);
+    return serve_close_json(exchange, &json);
 }
 
 static void
@@ -108,7 +93,7 @@ bool admin_serve_live(struct exchange *exchange)
     put_advertised(&json, &exchange->shared->settings->own_written,
                    transport_is_https(settings));
     put_tags(&json, exchange->shared->progress);
-    return close_body(exchange, &json);
+    return serve_close_json(exchange, &json);
 }
 
 bool admin_serve_ready(struct exchange *exchange)
@@ -118,15 +103,15 @@ bool admin_serve_ready(struct exchange *exchange)
         return false;
     }
     struct json json = open_confirmation(exchange, "ready");
-    return close_body(exchange, &json);
+    return serve_close_json(exchange, &json);
 }
 
 bool admin_serve_version(struct exchange *exchange)
 {
-    struct json json = open_body(exchange);
+    struct json json = serve_open_json(exchange);
     json_put_text(&json, "version", exchange->shared->version);
     json_put_text(&json, "node", exchange->labels.node);
-    return close_body(exchange, &json);
+    return serve_close_json(exchange, &json);
 }
 
 // A node without a name lists 127.0.0.1 for its ports, and so do its peers on that machine.
@@ -191,10 +176,10 @@ static bool serve_order(struct exchange *exchange, const char *field, struct cs_
         refusal_take_detail(&exchange->refusal, response.detail);
         return false;
     }
-    struct json json = open_body(exchange);
+    struct json json = serve_open_json(exchange);
     json_put_string(&json, field, name);
     json_put_string(&json, "detail", response.result.value);
-    return close_body(exchange, &json);
+    return serve_close_json(exchange, &json);
 }
 
 bool admin_serve_leader(struct exchange *exchange)
@@ -310,9 +295,9 @@ bool admin_serve_limits(struct exchange *exchange)
         {"log_bytes", LIMIT_LOG_BYTES},
         {"cluster_nodes", SETTINGS_NODES_MAX},
     };
-    struct json json = open_body(exchange);
+    struct json json = serve_open_json(exchange);
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
         json_put_u64(&json, limits[i].name, limits[i].value);
     }
-    return close_body(exchange, &json);
+    return serve_close_json(exchange, &json);
 }

@@ -57,9 +57,7 @@ put_result(struct json *json, const struct route *route, const struct key_result
 
 static void put_body(struct exchange *exchange, const struct response *response)
 {
-    struct json json = json_over(&exchange->body);
-    exchange->body.bytes = 0;
-    json_open_object(&json, NULL);
+    struct json json = serve_open_json(exchange);
     if (exchange->route.operation == OP_LIST) {
         put_page(&json, response);
     } else {
@@ -77,8 +75,7 @@ static void put_body(struct exchange *exchange, const struct response *response)
     if (response->is_gone) {
         json_put_bool(&json, "gone", true);
     }
-    json_close_line(&json);
-    serve_put_body(exchange, CONTENT_JSON, view_of_buffer(&exchange->body));
+    (void)serve_close_json(exchange, &json);
 }
 
 bool json_form_serve(struct exchange *exchange)

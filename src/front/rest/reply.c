@@ -45,8 +45,7 @@ void reply_put_problem(struct cs_buffer *out,
 {
     int status = status_http(refusal->status);
     enum cs_applied applied = status_applied(refusal->status);
-    struct json json = json_over(out);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(out);
     json_put_text(&json, "type", "about:blank");
     json_put_text(&json, "title", http_reason(status));
     json_put_u64(&json, "status", (uint64_t)status);

@@ -1,11 +1,8 @@
 #include "front/rest/route.h"
 
-#include "base/check.h"
 #include "base/error.h"
 #include "base/hex.h"
 #include "base/text.h"
-
-#include <stdio.h>
 
 #define KEY_METHODS    "GET, HEAD, PUT, POST, DELETE, OPTIONS"
 #define PREFIX_METHODS "GET, HEAD, POST, DELETE, OPTIONS"
@@ -72,7 +69,6 @@ static const struct {
 enum {
     VERB_COUNT = sizeof VERBS / sizeof VERBS[0],
     PAGE_COUNT = sizeof PAGES / sizeof PAGES[0],
-    NAMES_BYTES = 200, // for the names of all pages, or of all selectors
 };
 
 const char *route_selector(uint32_t operation)
@@ -85,24 +81,27 @@ static bool has_prefix(struct cs_view path, const char *prefix)
     return view_begins_with(path, view_of_text(prefix));
 }
 
+// The path must have that prefix.
+static struct cs_view after(struct cs_view path, const char *prefix)
+{
+    return view_of(path.data + strlen(prefix), path.bytes - strlen(prefix));
+}
+
 /* ---- paths ---- */
 
 static bool refuse_page(struct cs_view path, struct refusal *refusal)
 {
     char shown[TEXT_SHOWN_BYTES];
-    char pages[NAMES_BYTES] = "";
-    size_t bytes = 0;
+    struct error pages = {0};
     text_show(path, shown);
     for (size_t i = 0; i < PAGE_COUNT; i++) {
-        bytes +=
-            (size_t)snprintf(pages + bytes, sizeof(pages) - bytes, ", %s", PAGES[i].path);
-        CHECK(bytes < sizeof(pages));
+        error_add(&pages, ", %s", PAGES[i].path);
     }
     return refuse(refusal, CS_NOT_FOUND,
                   "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX
                   "NAME, " MEMBERS_PREFIX "NAME, " HEX_PREFIX "KEY, " JSON_PREFIX
                   "VERB, /-/openapi.json",
-                  shown, pages);
+                  shown, pages.text);
 }
 
 static bool find_asset(struct cs_view path, struct route *route)
@@ -163,8 +162,7 @@ decode_key(struct cs_view encoded, struct route *route, struct refusal *refusal)
 static bool
 find_hex_key(struct cs_view path, struct route *route, struct refusal *refusal)
 {
-    size_t skipped = strlen(HEX_PREFIX);
-    struct cs_view digits = view_of(path.data + skipped, path.bytes - skipped);
+    struct cs_view digits = after(path, HEX_PREFIX);
     route->kind = ROUTE_KEY;
     route->allow = KEY_METHODS;
     route->key_bytes = (digits.bytes + 1) / 2;
@@ -177,11 +175,9 @@ find_hex_key(struct cs_view path, struct route *route, struct refusal *refusal)
 
 static bool find_verb(struct cs_view path, struct route *route, struct refusal *refusal)
 {
-    size_t skipped = strlen(JSON_PREFIX);
     struct error words = {0};
     for (size_t i = 0; i < VERB_COUNT; i++) {
-        if (view_is_text(view_of(path.data + skipped, path.bytes - skipped),
-                         VERBS[i].word)) {
+        if (view_is_text(after(path, JSON_PREFIX), VERBS[i].word)) {
             route->kind = ROUTE_JSON;
             route->allow = POST_METHODS;
             route->operation = VERBS[i].operation;
@@ -200,20 +196,18 @@ static bool find_verb(struct cs_view path, struct route *route, struct refusal *
 
 static bool find_token(struct cs_view path, struct route *route, struct refusal *refusal)
 {
-    size_t skipped = strlen(TOKENS_PREFIX);
     route->kind = ROUTE_TOKEN;
     route->allow = TOKEN_METHODS;
-    return decode_key(view_of(path.data + skipped, path.bytes - skipped), route, refusal);
+    return decode_key(after(path, TOKENS_PREFIX), route, refusal);
 }
 
 static bool find_member(struct cs_view path, struct route *route, struct refusal *refusal)
 {
-    size_t skipped = strlen(MEMBERS_PREFIX);
-    struct cs_view name = view_of(path.data + skipped, path.bytes - skipped);
-    const uint8_t *slash = memchr(name.data, '/', name.bytes);
-    name.bytes = slash != NULL ? (size_t)(slash - name.data) : name.bytes;
-    skipped += name.bytes;
-    struct cs_view verb = view_of(path.data + skipped, path.bytes - skipped);
+    const struct cs_view rest = after(path, MEMBERS_PREFIX);
+    const uint8_t *slash = memchr(rest.data, '/', rest.bytes);
+    struct cs_view name =
+        view_of(rest.data, slash != NULL ? (size_t)(slash - rest.data) : rest.bytes);
+    struct cs_view verb = view_of(rest.data + name.bytes, rest.bytes - name.bytes);
     route->kind = ROUTE_MEMBER;
     route->allow = verb.bytes == 0 ? MEMBER_METHODS : POST_METHODS;
     route->operation = view_is_text(verb, "/promote")  ? OP_MEMBER_PROMOTE
@@ -260,8 +254,7 @@ static bool find_path(struct cs_view path, struct route *route, struct refusal *
         route->kind = ROUTE_PREFIX;
         route->allow = path.bytes == 1 ? SERVER_METHODS : PREFIX_METHODS;
     }
-    size_t skipped = is_any_key ? strlen(KEY_PREFIX) : 1;
-    if (!decode_key(view_of(path.data + skipped, path.bytes - skipped), route, refusal)) {
+    if (!decode_key(after(path, is_any_key ? KEY_PREFIX : "/"), route, refusal)) {
         return false;
     }
     // A proxy may decode %2D, and the path would then name a page of the server.
@@ -286,18 +279,15 @@ refuse_method(const struct route *route, struct cs_view method, struct refusal *
 
 static bool refuse_post(struct refusal *refusal)
 {
-    char selectors[NAMES_BYTES] = "";
-    size_t bytes = 0;
+    struct error selectors = {0};
     for (const struct rule *rule = RULES; rule < RULES + OP_NUMBERS; rule++) {
-        if ((rule->targets & ON_KEY) == 0 || strcmp(rule->method, "POST") != 0) {
-            continue;
+        if ((rule->targets & ON_KEY) != 0 && strcmp(rule->method, "POST") == 0) {
+            error_add(&selectors, "%s?%s", selectors.text[0] != '\0' ? " or " : "",
+                      rule->selector);
         }
-        bytes += (size_t)snprintf(selectors + bytes, sizeof(selectors) - bytes, "%s?%s",
-                                  bytes > 0 ? " or " : "", rule->selector);
-        CHECK(bytes < sizeof(selectors));
     }
     return refuse(refusal, CS_METHOD, "POST to a key needs %s: use PUT to set its value",
-                  selectors);
+                  selectors.text);
 }
 
 static bool refuse_operation(const struct route *route,

@@ -247,6 +247,19 @@ void serve_put_body(struct exchange *exchange, enum content content, struct cs_v
     exchange->reply = reply_of(content, body);
 }
 
+struct json serve_open_json(struct exchange *exchange)
+{
+    exchange->body.bytes = 0;
+    return json_open_line(&exchange->body);
+}
+
+bool serve_close_json(struct exchange *exchange, struct json *json)
+{
+    json_close_line(json);
+    serve_put_body(exchange, CONTENT_JSON, view_of_buffer(json->out));
+    return true;
+}
+
 bool serve_refuse_condition(struct exchange *exchange, uint64_t item_revision)
 {
     if (item_revision == 0) {

@@ -9,6 +9,7 @@
 #define CONSENS_FRONT_REST_SERVE_H
 
 #include "api/token.h"
+#include "base/json.h"
 #include "base/progress.h"
 #include "front/inproc/inproc.h"
 #include "front/rest/credential.h"
@@ -127,6 +128,9 @@ void serve_label(struct exchange *exchange, const struct response *response);
 
 /* Makes the reply a 200. `body` must stay valid until it is sent. */
 void serve_put_body(struct exchange *exchange, enum content content, struct cs_view body);
+/* The same for a JSON object, which the caller fills between these two. The second returns true. */
+struct json serve_open_json(struct exchange *exchange);
+bool serve_close_json(struct exchange *exchange, struct json *json);
 
 /* Turns the engine's error into the refusal. Returns false, as does the next function. */
 bool serve_refuse(struct exchange *exchange, const struct response *response);

@@ -76,8 +76,7 @@ put_token(struct exchange *exchange, struct cs_view name, const struct token *to
     token_format(token, text);
     body->bytes = 0;
     if (is_json) {
-        struct json json = json_over(body);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(body);
         json_put_string(&json, "name", name);
         json_put_text(&json, "token", text);
         json_close_line(&json);

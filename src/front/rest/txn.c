@@ -31,12 +31,9 @@ static void put_results(struct exchange *exchange,
                         const struct operation *operations,
                         const struct response *response)
 {
-    struct cs_buffer *body = &exchange->body;
     struct cs_view rest = response->results;
     struct key_result result;
-    struct json json = json_over(body);
-    body->bytes = 0;
-    json_open_object(&json, NULL);
+    struct json json = serve_open_json(exchange);
     json_put_u64(&json, "revision", response->revision);
     if (response->branch.bytes > 0) {
         json_put_string(&json, "branch", response->branch);
@@ -56,8 +53,7 @@ static void put_results(struct exchange *exchange,
         json_close_object(&json);
     }
     json_close_array(&json);
-    json_close_line(&json);
-    serve_put_body(exchange, CONTENT_JSON, view_of_buffer(body));
+    (void)serve_close_json(exchange, &json);
 }
 
 static bool is_presence(const struct condition *condition)
