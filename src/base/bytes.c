@@ -4,8 +4,6 @@
 #include "base/block_cache.h"
 #include "base/check.h"
 
-#include <stdlib.h>
-
 enum { FIRST_CAPACITY_BYTES = 256 };
 
 void buffer_grow(struct cs_buffer *buffer, size_t bytes)

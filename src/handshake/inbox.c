@@ -5,7 +5,6 @@
 #include "handshake/inbox.h"
 
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/curve.h"
 #include "base/log.h"
 #include "base/socket.h"

@@ -8,7 +8,6 @@
  * repeated only when its response is known to be lost (A11). If a source falls silent, the next one
  * is asked. A partial copy is kept until another file begins.
  */
-#include "base/check.h"
 #include "base/extremes.h"
 #include "paxos/member.h"
 #include "replica/internal.h"

@@ -1,6 +1,5 @@
 #include "service/etcd_admission.h"
 
-#include "kv/etcd.h"
 #include "paxos/member.h"
 #include "service/members/member_set.h"
 #include "service/members/unavailability.h"

@@ -49,7 +49,7 @@ struct card member_index_own_card(const struct settings *settings)
     return make_card(settings, &settings->own_written);
 }
 
-static const char *own_name(const struct settings *settings)
+const char *member_index_own_name(const struct settings *settings)
 {
     return settings->nodes[settings->node_index].name;
 }
@@ -57,7 +57,7 @@ static const char *own_name(const struct settings *settings)
 /* True if the book exists, and was made for a node of this name. */
 static bool is_own(const struct settings *settings, const struct address_book *book)
 {
-    return strcmp(book->cards[book->own_seat].name, own_name(settings)) == 0;
+    return strcmp(book->cards[book->own_seat].name, member_index_own_name(settings)) == 0;
 }
 
 /*
@@ -76,8 +76,8 @@ static uint32_t find_card(const struct address_book *book, uint64_t name, uint32
     return NONE;
 }
 
-static const struct settings_node *find_node(const struct settings *settings,
-                                             uint64_t name)
+const struct settings_node *member_index_find_node(const struct settings *settings,
+                                                   uint64_t name)
 {
     for (uint32_t i = 0; i < settings->node_count; i++) {
         if (card_name_digest(settings->nodes[i].name) == name) {
@@ -228,8 +228,8 @@ static bool name_from_config(const struct member_index_sources *sources,
                              struct seating *out)
 {
     const struct paxos_config *config = &sources->config;
-    uint32_t seat =
-        paxos_config_find(config, card_name_digest(own_name(sources->settings)));
+    uint32_t seat = paxos_config_find(
+        config, card_name_digest(member_index_own_name(sources->settings)));
     if (sources->is_reseated) {
         seat = sources->told.own_seat;
     } else if (seat == NONE && config->is_guest != 0 &&
@@ -253,7 +253,7 @@ fill_peer(const struct member_index_sources *sources, uint32_t seat, struct seat
 {
     struct address_book *book = &out->book;
     uint64_t name = out->names[seat];
-    const struct settings_node *node = find_node(sources->settings, name);
+    const struct settings_node *node = member_index_find_node(sources->settings, name);
     bool is_told_first = sources->config.member_count == 0 || sources->is_reseated;
     if (!copy_entry(is_told_first ? &sources->told : &sources->stored, name, seat,
                     book)) {
@@ -363,7 +363,7 @@ void member_index_note_listed(const struct settings *settings, struct address_bo
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct settings_node *node =
-            find_node(settings, card_name_digest(book->cards[seat].name));
+            member_index_find_node(settings, card_name_digest(book->cards[seat].name));
         set_address(book->listed[seat], node != NULL ? node->peer_advertise : "");
     }
 }

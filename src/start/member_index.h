@@ -32,8 +32,13 @@ struct seating {
     uint32_t members; // mask, as far as the sources show
 };
 
-/* The card of this node, from its settings. */
+/* The name and the card of this node, from its settings. */
+const char *member_index_own_name(const struct settings *settings);
 struct card member_index_own_card(const struct settings *settings);
+
+/* The node of the settings whose name has this card_name_digest(), or NULL. */
+const struct settings_node *member_index_find_node(const struct settings *settings,
+                                                   uint64_t name);
 
 /*
  * The number of founders and this node's seat among them. They count only until the first change of

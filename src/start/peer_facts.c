@@ -17,15 +17,6 @@ static struct paxos_id lost_id(const struct peer_facts *known)
                              .low = known->recovery.id_low};
 }
 
-static bool is_listed(const struct settings *settings, uint64_t name)
-{
-    bool is_found = false;
-    for (uint32_t i = 0; i < settings->node_count; i++) {
-        is_found = is_found || card_name_digest(settings->nodes[i].name) == name;
-    }
-    return is_found;
-}
-
 /* ---- before the node runs ---- */
 
 /* Begins a run. It clears all facts but WAS_*, which must outlast a restart within the process. */
@@ -47,7 +38,8 @@ void peer_facts_take_settings(struct peer_facts *known, const struct settings *s
     facts[SET_SURVIVOR] =
         strcmp(survivor, settings->nodes[settings->node_index].name) == 0;
     facts[SET_OUTSIDER] =
-        facts[SET_RECOVER] && !is_listed(settings, card_name_digest(survivor));
+        facts[SET_RECOVER] &&
+        member_index_find_node(settings, card_name_digest(survivor)) == NULL;
     facts[SET_EVIDENCE] = known->recovery.given_up != NULL;
 }
 
@@ -266,7 +258,7 @@ static void note_later_members(struct peer_facts *known, const struct replica *r
     uint32_t seats = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (mask_has(paxos_config_members(heard), seat) && heard->generation > 0 &&
-            !is_listed(known->settings, heard->name[seat])) {
+            member_index_find_node(known->settings, heard->name[seat]) == NULL) {
             seats |= 1u << seat;
         }
     }

@@ -17,7 +17,6 @@
 #include "wal/restored.h"
 #include "wal/rewrite.h"
 #include "wal/scan.h"
-#include "wal/snapshot_files.h"
 #include "wal/stale.h"
 
 #include "base/check.h"

@@ -7,30 +7,24 @@
 #include "service/members/advice.h"
 #include "service/members/clones.h"
 #include "service/members/levels.h"
+#include "service/members/member_set.h"
 #include "service/reports/health.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum {
-    NAMES_BYTES = 512,
     ADVICE_EVERY_MS = 1000,
     SURVIVOR_AFTER_MS = 5000, // without a quorum; restarts must not suggest a recovery
     SNAPSHOTS_EVERY_MS = 60 * 1000, // minimum interval between snapshot summaries
 };
 
-/* Formats the members in the bit mask `seats`: "n1,n3". */
-static void
-list_names(const struct replica *replica, uint32_t seats, char out_names[NAMES_BYTES])
+/* Lists the members in the bit mask `seats`: "n1,n3". */
+static void list_names(const struct replica *replica, uint32_t seats, struct error *out)
 {
-    size_t used = 0;
-    out_names[0] = '\0';
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && used < NAMES_BYTES; seat++) {
-        if ((seats >> seat & 1u) != 0) {
-            int added = snprintf(out_names + used, NAMES_BYTES - used, "%s%s",
-                                 used > 0 ? "," : "", replica_name(replica, seat));
-            used += added > 0 ? (size_t)added : 0;
-        }
+    MEMBER_SET_FOREACH(seat, seats)
+    {
+        error_add(out, "%s%s", out->text[0] != '\0' ? "," : "",
+                  replica_name(replica, seat));
     }
 }
 
@@ -58,10 +52,10 @@ log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t 
         return;
     }
     if (is_lost) {
-        char names[NAMES_BYTES];
+        struct error names = {0};
         const struct paxos_view *view = replica_view(replica);
-        list_names(replica, view->voters & view->peers & ~view->heard_mask, names);
-        log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names);
+        list_names(replica, view->voters & view->peers & ~view->heard_mask, &names);
+        log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names.text);
     } else {
         log_line(LOG_LEVEL_INFO, "event=quorum_back after_ms=%llu",
                  (unsigned long long)(now_ms - logged->no_quorum_since_ms));
@@ -160,10 +154,10 @@ static void log_differing_states(struct operator_log *logged,
 {
     uint32_t differing = replica_differing(replica);
     if ((differing & ~logged->differing) != 0) {
-        char names[NAMES_BYTES];
-        list_names(replica, differing, names);
-        log_line(LOG_LEVEL_ERROR, "event=states_differ nodes=%s", names);
-        log_message(WARNING_DIFFERS, replica_own_name(replica), names);
+        struct error names = {0};
+        list_names(replica, differing, &names);
+        log_line(LOG_LEVEL_ERROR, "event=states_differ nodes=%s", names.text);
+        log_message(WARNING_DIFFERS, replica_own_name(replica), names.text);
     }
     logged->differing = differing;
 }

@@ -42,9 +42,7 @@ void step_trace_close(struct step_trace **trace_slot)
 
 static void put(struct step_trace *trace, const void *data, size_t bytes)
 {
-    if (bytes > 0) {
-        buffer_append(&trace->record, data, bytes);
-    }
+    buffer_append(&trace->record, data, bytes);
 }
 
 static void start_record(struct step_trace *trace, uint32_t kind)

@@ -14,11 +14,6 @@
 #include <openssl/sha.h>
 #include <stdlib.h>
 
-static const char *own_name(const struct settings *settings)
-{
-    return settings->nodes[settings->node_index].name;
-}
-
 /* ---- etcd's directory ---- */
 
 static void explain_etcd(const struct settings *settings, struct error *out)
@@ -28,7 +23,7 @@ static void explain_etcd(const struct settings *settings, struct error *out)
         "the data directory %s also holds etcd's data, which %s does not serve. If "
         "clients need those keys, copy them, or serve them with consens etcd "
         "(move-from-etcd.md). Otherwise move etcd's files elsewhere",
-        settings->data, own_name(settings));
+        settings->data, member_index_own_name(settings));
 }
 
 /* ---- unused data ---- */
@@ -86,7 +81,7 @@ static bool explain_nearby(const struct engine *engine, struct error *out)
         "serve a node's earlier data, stop it and correct its name, port or data "
         "directory; writes made since then stay in %s. Otherwise move the unused data "
         "elsewhere, or delete %s/" NEARBY_DATA_NAME " to keep it there",
-        own_name(settings), paths.text, settings->data_directory,
+        member_index_own_name(settings), paths.text, settings->data_directory,
         settings->data_directory);
     return true;
 }
@@ -183,7 +178,7 @@ static void explain_split(const struct engine *engine, struct error *out)
             "alone, name only this node. Otherwise back up each node, because each may "
             "have writes that the others lack. Then keep one, and add the others to it "
             "with %s (recovery.md, Two clusters)",
-            own_name(settings),
+            member_index_own_name(settings),
             is_as_etcd ? "initial-cluster lists" : "its settings name",
             is_as_etcd ? "etcdctl member add" : "--join");
     }

@@ -259,7 +259,7 @@ enum fetch_outcome join_ask(const struct settings *settings,
 
 /* ---- the seat ---- */
 
-static uint32_t find_seat(const struct address_book *book, const char *name)
+uint32_t join_find_seat(const struct address_book *book, const char *name)
 {
     uint32_t seat = 0;
     while (seat < PAXOS_MEMBERS_MAX && strcmp(book->cards[seat].name, name) != 0) {
@@ -294,8 +294,8 @@ enum fetch_outcome join_take_seat(const struct card *own,
                                   struct error *out_error)
 {
     struct address_book *book = &listing->book;
-    uint32_t seat = find_seat(book, own->name);
-    seat = seat < PAXOS_MEMBERS_MAX ? seat : find_seat(book, "");
+    uint32_t seat = join_find_seat(book, own->name);
+    seat = seat < PAXOS_MEMBERS_MAX ? seat : join_find_seat(book, "");
     if (listing->level < LEVEL_MEMBERS) {
         (void)error_set(
             out_error,

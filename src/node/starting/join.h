@@ -63,6 +63,9 @@ enum fetch_outcome join_ask(const struct settings *settings,
                             bool *out_may_open,
                             struct error *out_error);
 
+/* The first seat whose card has this name, or PAXOS_MEMBERS_MAX. */
+uint32_t join_find_seat(const struct address_book *book, const char *name);
+
 /*
  * Puts the card of a new node at the seat of its name, or else at the lowest vacant one. Fails if
  * the listing shows that it cannot join.

@@ -90,16 +90,6 @@ static bool is_in_touch(const struct member_index_sources *sources,
     return is_known;
 }
 
-static bool is_absent(const struct settings *settings, const struct address_book *listed)
-{
-    bool is_found = false;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        is_found = is_found || strcmp(listed->cards[seat].name,
-                                      settings->nodes[settings->node_index].name) == 0;
-    }
-    return !is_found;
-}
-
 /* True if a fellow member has lost its disk and serves alone. It halts once it is called (Z8). */
 static bool is_wiped_member(const struct paxos_config *config,
                             const struct join_listing *listing)
@@ -122,6 +112,7 @@ void membership_ask_url(struct member_index_sources *sources,
                         struct peer_facts *peer_facts)
 {
     const struct paxos_config *config = &sources->config;
+    const char *own_name = member_index_own_name(sources->settings);
     bool *facts = peer_facts->start.facts;
     struct join_listing listing;
     struct error unused;
@@ -136,7 +127,7 @@ void membership_ask_url(struct member_index_sources *sources,
     facts[URL_RESTORED] = listing.is_restored;
     facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);
     facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
-    facts[URL_ABSENT] = is_absent(sources->settings, &listing.book);
+    facts[URL_ABSENT] = join_find_seat(&listing.book, own_name) == PAXOS_MEMBERS_MAX;
     peer_facts->other = listing.cluster_id;
     facts[DISK_STAYED] = peer_facts_has_stayed(peer_facts, listing.cluster_id);
     if (!facts[URL_OTHER]) {

@@ -148,7 +148,8 @@ const char *nearby_data_find_etcd(const struct settings *settings)
                                                            : NULL;
 }
 
-bool nearby_data_is_locked(const char *path)
+/* A node locks its directory, and etcd its database. */
+static bool is_locked(const char *path)
 {
     int handle = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (handle < 0) {
@@ -165,11 +166,11 @@ bool nearby_data_is_unused(const struct settings *settings,
     const struct path path = path_of(settings->data_directory, neighbor->path);
     if (neighbor->is_etcd) {
         return nearby_data_is_etcd(path.text) &&
-               !nearby_data_is_locked(path_of(path.text, "member/snap/db").text) &&
-               !nearby_data_is_locked(path_of(path.text, "member/consens").text) &&
-               !nearby_data_is_locked(path_of(path.text, "consens").text);
+               !is_locked(path_of(path.text, "member/snap/db").text) &&
+               !is_locked(path_of(path.text, "member/consens").text) &&
+               !is_locked(path_of(path.text, "consens").text);
     }
-    return nearby_data_is_node(path.text) && !nearby_data_is_locked(path.text);
+    return nearby_data_is_node(path.text) && !is_locked(path.text);
 }
 
 static bool is_small(const char *directory, const struct superblock *superblock)

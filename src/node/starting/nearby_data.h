@@ -52,8 +52,6 @@ const char *nearby_data_find_etcd(const struct settings *settings);
  */
 void nearby_data_find(const struct settings *settings, struct nearby_data *out);
 
-/* A node locks its directory, and etcd its database. */
-bool nearby_data_is_locked(const char *path);
 /* True if the neighbor is still there, and no process uses it. */
 bool nearby_data_is_unused(const struct settings *settings,
                            const struct nearby_directory *neighbor);

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "paxos/member.h"
+#include "service/members/advice.h"
 #include "service/members/member_set.h"
 
 uint32_t levels_find_holders(const struct replica *replica)
@@ -29,11 +30,7 @@ bool levels_add_held(const struct replica *replica, struct error *out)
         out,
         "the cluster level is held at %u by cluster/max-level (CONSENS_MAX_LEVEL) on ",
         level);
-    MEMBER_SET_FOREACH(seat, holders)
-    {
-        error_add(out, "%s%s", seat != member_set_next(holders, 0) ? ", " : "",
-                  replica_name(replica, seat));
-    }
+    (void)advice_add_names(replica, holders, out);
     error_add(
         out,
         ", so that the nodes can return to release %s. To use the features of later "

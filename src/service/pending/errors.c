@@ -6,11 +6,6 @@
 #include "service/members/levels.h"
 #include "service/members/member_set.h"
 
-uint32_t errors_add_unreachable(const struct replica *replica, struct error *out)
-{
-    return advice_add_names(replica, member_set_of_unheard(replica), out);
-}
-
 const char *errors_voters_word(const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
@@ -182,7 +177,7 @@ static void add_starting(const struct replica *replica, struct error *out)
         error_add(out, "%s has just started and must first contact %s", own,
                   plural_of(others, "other node").text);
     }
-    if (errors_add_unreachable(replica, &unreachable) > 0) {
+    if (advice_add_names(replica, member_set_of_unheard(replica), &unreachable) > 0) {
         error_add(out, " (no response from %s)", unreachable.text);
     }
     error_add(out, ". Nothing was applied; start the other nodes and retry");
@@ -277,7 +272,7 @@ static void add_disk_full(const struct replica *replica,
                   why != NULL ? why : "");
     }
     struct error absent = {0};
-    if (errors_add_unreachable(replica, &absent) > 0) {
+    if (advice_add_names(replica, member_set_of_unheard(replica), &absent) > 0) {
         error_add(out,
                   ". Free space on that disk, or bring back %s. Once the log is full, "
                   "other requests can fail too",

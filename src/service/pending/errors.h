@@ -17,8 +17,6 @@ void errors_set_status(const struct replica *replica,
                        struct error *out);
 /* "2 of 3 nodes cannot be reached from n1 (no response from n2, n3); ..." */
 void errors_add_no_quorum(const struct replica *replica, struct error *out);
-/* Appends the names of the unreachable peers. Returns their number. */
-uint32_t errors_add_unreachable(const struct replica *replica, struct error *out);
 /* Explains the limit of the data. Returns false unless quota-backend-bytes may set it. */
 bool errors_add_etcd_quota(const struct replica *replica, struct error *out);
 /* "nodes" if all members have a vote, otherwise "voters". */
