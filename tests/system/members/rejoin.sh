@@ -49,7 +49,8 @@ grown() { # what, count
 reason() { curl -s -m 5 "$(url "$1")/-/ready"; }
 says() { reason "$1" | grep -q "$2"; }
 expect_reason() { until_true 20 says "$2" "$3"; like "$1" "$3" "$(reason "$2")"; }
-files() { find "data/n$1" -maxdepth 1 -type f -printf '%f %i %s %T@\n' | sort; }
+# The files prepare-* are spare space, and hold no data.
+files() { find "data/n$1" -maxdepth 1 -type f ! -name 'prepare-*' -printf '%f %i %s %T@\n' | sort; }
 subdirectories() { find data -mindepth 2 -type d | sort | xargs; }
 
 start 5 0 1 2 3 4
