@@ -13,6 +13,7 @@ put() { until_true 30 ctl 0 put a "$1" &>/dev/null && last=$1; }
 id_of() { ctl 0 member list | grep -F -- "$1" | cut -d, -f1; } # a part of its line
 change() { until_true 30 ctl 0 member "$@" &>/dev/null; }
 is_listed() { ctl 0 member list | grep -qF "$(peer 2)"; }
+has_no_leader() { curl -sS -m 5 "$(url "$1")/metrics" | grep -x 'etcd_server_has_leader 0' >/dev/null; }
 others() { grep -vx 2 <<<"$members"; }
 start_others() { for i in $(others); do run_as "$1" "$i"; done; }
 has_any_finished() { [ -n "$(find d?/member/snap -maxdepth 0 -type f)" ]; }
@@ -44,7 +45,7 @@ removed_remedy() { join_as etcd; }
 joining_in_etcd() { # a learner that has never heard a leader
     change remove "$(id_of m2,)" && stop 2
     rm -r d2 && change add m2 --learner --peer-urls "$(peer 2)"
-    stop 1 && until_true 30 says 0 'stepped down|lost leader'
+    stop 1 && until_true 30 has_no_leader 0
     run_as etcd 2 --initial-cluster-state existing
     until_true 30 says 2 'became follower' && stop 2
     run_as etcd 1
