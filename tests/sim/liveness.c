@@ -482,6 +482,10 @@ static void read_everything(struct world *world, struct node *node)
 {
     struct history *history = &world->history;
     const struct kv *kv = replica_state(node->replica);
+    // Without a quorum, a leader never learns what a follower has decided with its vote (A12).
+    // Its log has those slots (I3), and it serves only local reads.
+    bool may_lag =
+        is_beyond(world) && replica_applied(node->replica) < world->judge.chosen.length;
     struct kv_item item = {0};
     struct cs_view after = {0};
     while (kv_next(kv, after, &item) == CS_OK) {
@@ -495,6 +499,7 @@ static void read_everything(struct world *world, struct node *node)
             .node = node->seat,
             .operation = OP_GET,
             .key = key,
+            .consistency = may_lag ? REQUEST_LOCAL : REQUEST_LINEARIZABLE,
             .is_answered = true,
             .status = CS_OK,
             .life = node->life,
