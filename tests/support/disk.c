@@ -1,6 +1,7 @@
 #include "support/disk_parts.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -398,6 +399,12 @@ static int64_t size_of(void *context, int handle)
     return inode == NULL ? -EBADF : (int64_t)inode->cache_bytes;
 }
 
+static uint64_t count_used_bytes(const struct sim_disk *disk)
+{
+    return minus(disk->volume_bytes,
+                 disk_store_free_bytes(&disk->store, disk->capacity_bytes));
+}
+
 static int identify(void *context, int handle, struct files_identity *out_place)
 {
     struct sim_disk *disk = disk_of(context);
@@ -416,7 +423,7 @@ static int identify(void *context, int handle, struct files_identity *out_place)
     }
     out_place->id = is_top ? disk->store.place : inode->place;
     out_place->link_count = 1;
-    out_place->used_bytes = is_top ? 0 : inode_owned_bytes(inode);
+    out_place->used_bytes = is_top ? count_used_bytes(disk) : inode_owned_bytes(inode);
     return 0;
 }
 
@@ -458,7 +465,9 @@ struct files sim_disk_files(struct sim_disk *disk)
 struct sim_disk *sim_disk_new(uint64_t seed, uint64_t capacity_bytes)
 {
     struct sim_disk *disk = disk_store_grow(NULL, 1, sizeof *disk);
-    *disk = (struct sim_disk){.top.disk = disk, .capacity_bytes = capacity_bytes};
+    *disk = (struct sim_disk){.top.disk = disk,
+                              .volume_bytes = capacity_bytes,
+                              .capacity_bytes = capacity_bytes};
     sim_disk_reset(disk, seed);
     return disk;
 }

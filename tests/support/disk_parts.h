@@ -32,7 +32,8 @@ struct sim_disk {
     struct disk_view top; // first, so that the disk itself is a context too
     struct disk_store store;
     struct disk_store image; // of an earlier time
-    uint64_t capacity_bytes;
+    uint64_t volume_bytes;
+    uint64_t capacity_bytes; // the part of the volume that other programs leave
     bool says_room;
     bool can_reserve;
     bool is_direct;
