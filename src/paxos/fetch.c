@@ -289,8 +289,8 @@ static uint32_t furthest_peer(const struct paxos_core *core)
 }
 
 /*
- * At the end of each round: fetches decided entries if none arrived for two rounds and they are not
- * in flight from the leader (A11).
+ * At the end of each round: fetches decided entries if the log has stood still for two rounds and
+ * they are not in flight from the leader (A11).
  */
 void fetch_tick(struct paxos_core *core)
 {
@@ -299,10 +299,12 @@ void fetch_tick(struct paxos_core *core)
     // Fetched entries void a Promise that waits for the disk. On a slow one, none would ever leave.
     bool is_promising = core->durable_token < core->fetch.promise_token &&
                         !member_health_is_blocked(core);
+    // After a large entry, the news that it is decided may wait behind the next one.
+    cs_slot progress = core->log.decided + core->log.length;
     bool is_behind =
-        best != NO_SEAT && core->log.decided == election->lag_decided && !is_promising;
+        best != NO_SEAT && progress == election->lag_progress && !is_promising;
     election->lag_rounds = is_behind ? election->lag_rounds + 1 : 0;
-    election->lag_decided = core->log.decided;
+    election->lag_progress = progress;
     if (election->lag_rounds == 1) {
         election->lag_since_ms = core->now_ms;
     }

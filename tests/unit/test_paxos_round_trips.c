@@ -252,6 +252,30 @@ static void entries_on_their_way_from_the_leader_are_not_fetched(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+static void an_entry_that_arrives_before_its_decision_is_not_fetched(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    world.is_clogged = true;
+    world.decided = 4;
+    run(&world, 5000);
+    struct paxos_message message = paxos_rig_accept(&world.rig, world.ballot, 1, 1);
+    message.accept.decided = 0;
+    paxos_rig_receive(&world.rig, &message);
+    assert_int_equal(world.rig.view.length, 1);
+    // A marker follows that entry. Later ones wait behind the next entry.
+    message = paxos_rig_message(PAXOS_HEARTBEAT_REPLY, LEADER, &world.rig);
+    message.heartbeat_reply.round = PAXOS_ROUND_MARKER | world.rig.now_ms;
+    paxos_rig_receive(&world.rig, &message);
+    run(&world, 1000);
+    assert_int_equal(world.sent[PAXOS_FETCH], 0);
+    world.is_clogged = false;
+    run(&world, 200);
+    assert_int_equal(world.sent[PAXOS_FETCH], 1);
+    paxos_rig_fini(&world.rig);
+}
+
 /* Seat 1 says that 100 slots are decided, until they are asked for. */
 static void begin_fetch(struct world *world)
 {
@@ -441,6 +465,7 @@ int main(void)
         cmocka_unit_test(a_near_leader_whose_connection_closed_is_not_waited_for),
         cmocka_unit_test(a_happy_node_that_follows_another_one_is_no_leader),
         cmocka_unit_test(entries_on_their_way_from_the_leader_are_not_fetched),
+        cmocka_unit_test(an_entry_that_arrives_before_its_decision_is_not_fetched),
         cmocka_unit_test(a_fetch_is_repeated_only_when_a_later_marker_has_come_back),
         cmocka_unit_test(a_far_node_is_asked_ahead_and_a_near_one_is_not),
         cmocka_unit_test(a_question_to_a_far_leader_outlasts_two_of_its_rounds),
