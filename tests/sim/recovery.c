@@ -223,7 +223,9 @@ static void judge_beginning(struct world *world,
         return;
     }
     if (is_next) {
-        *known = (struct beginning){.base = *base};
+        // An old superblock names an obsolete snapshot, which may have been zeroed for reuse (W9).
+        bool is_obsolete = base->slot > 0 && base->slot < known->base.slot;
+        *known = (struct beginning){.base = *base, .is_lost = is_obsolete};
         adopt_base(world, node, recovery);
     }
     known->cut = recovery->core.cut;
