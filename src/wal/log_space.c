@@ -280,7 +280,9 @@ bool log_space_take_prepared(struct log_writer *log,
         }
         wal_set_space_error(log->wal, prepared->message);
         // Reports a full disk immediately, other causes only if a commit is already waiting.
+        // The limit that allowed this segment may have ended with the commit's wait.
         if (wal_is_in_last_segment(log->wal) &&
+            wal_fits_segments(log->wal, 1, find_owned_bytes(log)) &&
             (prepared->status == WAL_FULL || log->is_waiting)) {
             wal_set_full(log->wal, true);
         }

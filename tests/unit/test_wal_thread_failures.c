@@ -205,6 +205,30 @@ static void the_segment_in_reserve_is_owned_but_not_begun(void **state)
     assert_resumes(rig);
 }
 
+/* While a commit waits for the reserve, the limit also allows a segment that the disk refuses. */
+static void a_log_that_enters_its_reserve_does_not_count_as_full(void **state)
+{
+    struct wal_rig *rig = *state;
+    const struct wal_limit limit = {.bytes = 2 * LOG_FIXTURE_SEGMENT_BYTES,
+                                    .waiting_bytes = UINT64_MAX,
+                                    .owned_bytes = 3 * LOG_FIXTURE_SEGMENT_BYTES};
+    wal_rig_start(rig);
+    wal_thread_set_limit(rig->thread, &limit);
+    shared_disk_set_capacity(&rig->disk, 0);
+    for (int i = 0; i < 5; i++) { // two fit in a segment
+        wal_rig_append(rig, 1, 25000);
+        wal_rig_receive_durable(rig);
+    }
+    uint64_t deadline_ms = wal_rig_deadline_ms();
+    for (int ms = 0; ms < 50;
+         ms++) { // for the helper's reply, which must cause no report
+        wal_rig_pause(deadline_ms);
+    }
+    wal_rig_append(rig, 1, 100);
+    wal_rig_receive_durable(rig);
+    wal_rig_assert_durable(rig);
+}
+
 static void on_a_full_disk_the_log_goes_on_in_its_own_segments(void **state)
 {
     struct wal_rig *rig = *state;
@@ -440,6 +464,7 @@ int main(void)
         TEST(the_log_leaves_free_what_a_snapshot_needs),
         TEST(on_a_full_disk_the_log_goes_on_in_its_own_segments),
         TEST(the_segment_in_reserve_is_owned_but_not_begun),
+        TEST(a_log_that_enters_its_reserve_does_not_count_as_full),
         TEST(prepared_segments_beyond_the_limit_are_removed),
         TEST(in_its_turn_the_log_prepares_one_segment_more),
         TEST(a_helper_without_descriptors_is_asked_again),
