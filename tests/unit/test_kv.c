@@ -6,14 +6,18 @@
 #include "kv/kv.h"
 
 #include "base/limits.h"
+#include "kv/memory/huge.h"
 #include "support/kv_next.h"
 #include "unit/support/draw.h"
 
 #include <malloc.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -509,15 +513,35 @@ static void bytes_are_counted_up_and_down_to_nothing(void **state)
     kv_destroy(&kv);
 }
 
+/* A thread prepares one huge page in advance. It is resident once that thread has ended. */
+static void await_prepared_page(void)
+{
+    enum { LINKS_OF_ONE_THREAD = 3, WAIT_MS_MAX = 60000 };
+    struct stat threads;
+    assert_int_equal(munmap(huge_take_page(), HUGE_PAGE_BYTES), 0);
+    for (int ms = 0; ms < WAIT_MS_MAX; ms++) {
+        assert_int_equal(stat("/proc/self/task", &threads), 0);
+        if (threads.st_nlink == LINKS_OF_ONE_THREAD) {
+            return;
+        }
+        (void)poll(NULL, 0, 1);
+    }
+    fail_msg("the thread that prepares a huge page does not end");
+}
+
 /* 0 under a sanitizer, whose own memory would count. */
 static size_t resident_bytes(void)
 {
+    if (mallinfo2().arena == 0) {
+        return 0;
+    }
+    await_prepared_page();
     size_t pages[2] = {0};
     FILE *file = fopen("/proc/self/statm", "r");
     assert_non_null(file);
     assert_int_equal(fscanf(file, "%zu %zu", &pages[0], &pages[1]), 2);
     (void)fclose(file);
-    return mallinfo2().arena == 0 ? 0 : pages[1] * (size_t)sysconf(_SC_PAGESIZE);
+    return pages[1] * (size_t)sysconf(_SC_PAGESIZE);
 }
 
 static void
