@@ -220,8 +220,8 @@ static void a_log_that_enters_its_reserve_does_not_count_as_full(void **state)
         wal_rig_receive_durable(rig);
     }
     uint64_t deadline_ms = wal_rig_deadline_ms();
-    for (int ms = 0; ms < 50;
-         ms++) { // for the helper's reply, which must cause no report
+    // Time for the helper's reply, which must cause no report.
+    for (int ms = 0; ms < 50; ms++) {
         wal_rig_pause(deadline_ms);
     }
     wal_rig_append(rig, 1, 100);
