@@ -83,7 +83,7 @@ case_a_directory_is_lost_while_the_cluster_forms() {
     cluster 0 1 2
     back_up 0
     restore 0 1 2
-    cc -shared -fPIC -o failing_call.so "$here/failing_call.c"
+    "${CC:-gcc}" -shared -fPIC -o failing_call.so "$here/failing_call.c"
     printf '#!/bin/sh\nLD_PRELOAD=./failing_call.so STOP_AT_EACH=1 exec "%s" "$@"\n' "$consens" >stepwise
     chmod +x stepwise
     begin 0 2

@@ -67,7 +67,7 @@ deliver 1001:1001 up/public --mode 644
 is '... unless no reader depends on the group' '0 111' "$? $(readers up/public)"
 
 can_preload || exit
-${CC:-cc} -shared -fPIC -o failing.so "$here/failing_call.c"
+"${CC:-gcc}" -shared -fPIC -o failing.so "$here/failing_call.c"
 faults=
 for errno in 0 28; do
     for at in $(seq 50); do

@@ -95,7 +95,7 @@ is 'nor is a delete by prefix' '4 2 2' "$(interrupted "consens clear big/; $lose
 like '... and the reason is given' 'raise server/limits/history' "$(cat err)"
 
 # ---- a crash, or a full disk, at each call that changes a file
-${CC:-cc} -shared -fPIC -o failing.so "$here/failing_call.c"
+"${CC:-gcc}" -shared -fPIC -o failing.so "$here/failing_call.c"
 faults=
 for errno in 0 28; do
     can_preload || break

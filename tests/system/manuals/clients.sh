@@ -31,5 +31,5 @@ is curl hello "$(script -qec 'sh 4.sh' /dev/null </dev/null | tr -d '\r')"
 is Python hello "$(/usr/bin/python3 5.python 2>&1)"
 is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 6.js 2>&1)"
 is pyzmq hello "$(/usr/bin/python3 7.python 2>&1)"
-cc -Wall -Werror -I"$root/include" 8.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
+"${CC:-gcc}" -Wall -Werror -I"$root/include" 8.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
 is 'libconsens, without OpenSSL' hello "$(./example 2>&1)"

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib.sh"
 earlier=$("$here/../released/build.sh" a808278) || exit 1
 cd "$work" && free_ports 1 || exit 1
-cc -I"$here/../../include" -o put-lines "$here/released/put_lines.c" "${earlier%/*}/libconsens-all.a" -lzmq -pthread || exit 1
+"${CC:-gcc}" -I"$here/../../include" -o put-lines "$here/released/put_lines.c" "${earlier%/*}/libconsens-all.a" -lzmq -pthread || exit 1
 endpoint=tcp://127.0.0.1:$((ports[0] + 20000))
 
 coproc ./put-lines "$endpoint"

@@ -14,7 +14,7 @@ libraries=$PWD/build/starts # /dev/shm may be mounted with noexec
 mkdir -p "$libraries" "$work/originals" && cd "$work" || exit 1
 for source in "$starts/copies.c" "$here/failing_call.c"; do
     library=$libraries/$(basename "$source" .c).so
-    cc -shared -fPIC -o "$library" "$source" -ldl && ln -s "$library" . || exit 1
+    "${CC:-gcc}" -shared -fPIC -o "$library" "$source" -ldl && ln -s "$library" . || exit 1
 done
 printf 'cluster\n    node\n        n0\n            http = 127.0.0.1:7100\n' >n0.cfg
 

@@ -9,7 +9,7 @@
 with_threads 4
 # shellcheck source=tests/system/swap/lib_takeover.sh
 . "$here/swap/lib_takeover.sh"
-cc -shared -fPIC -o failing_call.so "$here/failing_call.c" || exit 1
+"${CC:-gcc}" -shared -fPIC -o failing_call.so "$here/failing_call.c" || exit 1
 
 prepare() { # COUNT, and a member that lags
     begin "$1" && settle
