@@ -417,6 +417,19 @@ static void log_time_goes_on_where_the_log_ended_and_never_falls(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* Without the reply, the follower would wait until the leader gives up on its stream (A9). */
+static void a_follower_that_asks_for_a_prepare_gets_it_at_once(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make_leader(&rig);
+    struct paxos_message message = paxos_rig_message(PAXOS_PREPARE_REQUEST, 1, &rig);
+    paxos_rig_receive(&rig, &message);
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_PREPARE, 1));
+    assert_null(paxos_rig_sent_now(&rig, PAXOS_PREPARE, 2));
+    paxos_rig_fini(&rig);
+}
+
 static void a_stream_that_an_old_promise_opened_begins_again_at_once(void **state)
 {
     (void)state;
@@ -520,6 +533,7 @@ int main(void)
         cmocka_unit_test(window_of_bytes_always_takes_one_entry),
         cmocka_unit_test(follower_refuses_proposals),
         cmocka_unit_test(log_time_goes_on_where_the_log_ended_and_never_falls),
+        cmocka_unit_test(a_follower_that_asks_for_a_prepare_gets_it_at_once),
         cmocka_unit_test(a_stream_that_an_old_promise_opened_begins_again_at_once),
         cmocka_unit_test(nack_of_a_larger_promise_ends_a_leader),
         cmocka_unit_test(prepare_of_a_larger_ballot_ends_a_leader),
