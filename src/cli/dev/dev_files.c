@@ -235,7 +235,9 @@ void dev_write_pid(const struct dev *dev, const struct dev_node *node)
     (void)snprintf(path, sizeof path, "%s/%s.pid", dev->data, node->name);
     FILE *file = fopen(path, "we");
     if (file != NULL) {
-        (void)fprintf(file, node->pid > 0 ? "%ld\n" : "", (long)node->pid);
+        if (node->pid > 0) {
+            (void)fprintf(file, "%ld\n", (long)node->pid);
+        }
         (void)fclose(file);
     }
 }
