@@ -202,9 +202,10 @@ static void both_copies_of_head_or_index_must_be_damaged(void **state)
 /* Replaces the file by its first pages, and as many zeros. */
 static void cut(struct snapshot_rig *rig, uint64_t pages, uint64_t zero_pages)
 {
-    static _Alignas(RIG_PAGE) uint8_t bytes[(PAGES + 1) * RIG_PAGE];
+    static _Alignas(RIG_PAGE) uint8_t bytes[2 * PAGES * RIG_PAGE];
     size_t kept = pages * RIG_PAGE;
     size_t total = kept + zero_pages * RIG_PAGE;
+    assert_true(total <= sizeof bytes);
     memset(bytes, 0, sizeof bytes);
     assert_true(kept == 0 || sim_disk_read_media(rig->disk, RIG_NAME, 0, bytes, kept));
     assert_int_equal(rig->files.remove_file(rig->disk, RIG_NAME), 0);
