@@ -95,20 +95,36 @@ int files_sync_parent(const char *path)
     return error == EACCES || error == EROFS || error == EINVAL ? 0 : error;
 }
 
+/* Returns 0 or an errno. */
+static int try_lock(int directory, int kind)
+{
+    return flock(directory, kind | LOCK_NB) == 0 ? 0 : errno;
+}
+
+/* A reader leaves soon: a node that starts nearby reads this directory to see if it has data. */
+static int find_wait_ms(int directory)
+{
+    enum { OWNER_WAIT_MS = 250, READER_WAIT_MS = 10 * 1000 };
+    if (try_lock(directory, LOCK_SH) != 0) {
+        return OWNER_WAIT_MS;
+    }
+    (void)flock(directory, LOCK_UN);
+    return READER_WAIT_MS;
+}
+
 static int lock_directory(int directory, const struct report *report)
 {
-    // A node nearby takes the lock for a moment, to see whether this directory is in use.
-    enum { ATTEMPTS = 25, PAUSE_MS = 10 };
-    int result = flock(directory, LOCK_EX | LOCK_NB);
-    for (int i = 1;
-         i < ATTEMPTS && result != 0 && (errno == EWOULDBLOCK || errno == EINTR); i++) {
+    enum { PAUSE_MS = 10 };
+    int error = try_lock(directory, LOCK_EX);
+    for (int ms = 0;
+         (error == EWOULDBLOCK || error == EINTR) && ms < find_wait_ms(directory);
+         ms += PAUSE_MS) {
         (void)poll(NULL, 0, PAUSE_MS);
-        result = flock(directory, LOCK_EX | LOCK_NB);
+        error = try_lock(directory, LOCK_EX);
     }
-    if (result == 0) {
+    if (error == 0) {
         return 0;
     }
-    int error = errno;
     if (error == EWOULDBLOCK) {
         return fail(
             report, error,

@@ -5,6 +5,8 @@
 #include "wal/segment.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -52,6 +54,33 @@ static void second_process_is_told_that_the_directory_is_taken(void **state)
     files_close_directory(&second); // of what was never opened: nothing happens
     files_close_directory(&fixture->files);
     open_directory(fixture);
+}
+
+static void *read_slowly(void *reader)
+{
+    (void)poll(NULL, 0, 1000);
+    files_close_directory(reader);
+    return NULL;
+}
+
+/* A node that starts nearby reads the directory, which is slow on a busy machine. */
+static void a_node_waits_for_a_reader_of_its_directory(void **state)
+{
+    struct files_fixture *fixture = *state;
+    struct files reader;
+    pthread_t thread;
+    open_directory(fixture);
+    files_close_directory(&fixture->files);
+    assert_int_equal(files_inspect_directory(&reader, fixture->path, fixture->error,
+                                             sizeof fixture->error),
+                     0);
+    assert_int_equal(pthread_create(&thread, NULL, read_slowly, &reader), 0);
+    int result = files_fixture_open(fixture);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(result, 0);
+    assert_int_equal(files_inspect_directory(&reader, fixture->path, fixture->error,
+                                             sizeof fixture->error),
+                     -EWOULDBLOCK);
 }
 
 static void only_the_last_component_is_made(void **state)
@@ -405,6 +434,7 @@ int main(void)
         TEST(reserved_space_outlasts_a_trim),
         TEST(a_file_with_another_hard_link_is_not_wiped),
         TEST(second_process_is_told_that_the_directory_is_taken),
+        TEST(a_node_waits_for_a_reader_of_its_directory),
         TEST(only_the_last_component_is_made),
         TEST(a_file_in_the_place_of_the_directory_is_refused),
         TEST(an_unwritable_file_system_is_refused),
