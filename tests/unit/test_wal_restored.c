@@ -1,6 +1,7 @@
 #include "datadir/inspect.h"
 #include "wal/restored.h"
 
+#include "support/disk.h"
 #include "wal/segment.h"
 #include "wal/snapshot_files.h"
 
@@ -47,11 +48,51 @@ static void a_directory_that_cannot_be_listed_is_not_formatted(void **state)
     assert_int_equal(restored_format(&files, &base, (struct paxos_id){.low = 2}), EIO);
 }
 
+static const struct wal_base BASE = {.slot = 9, .origin = {.high = 1, .low = 1}};
+static const struct paxos_id OTHER_ORIGIN = {.high = 3, .low = 3};
+static const struct paxos_id FIRST = {.low = 2};
+static const struct paxos_id SECOND = {.low = 4};
+
+static void a_directory_without_members_can_take_another_origin(void **state)
+{
+    (void)state;
+    struct sim_disk *disk = sim_disk_new(1, UINT32_MAX);
+    const struct files files = sim_disk_files(disk);
+    struct superblock superblock;
+    assert_int_equal(restored_change_origin(&files, OTHER_ORIGIN, SECOND), EIO); // empty
+    assert_int_equal(restored_format(&files, &BASE, FIRST), 0);
+    assert_int_equal(restored_change_origin(&files, OTHER_ORIGIN, SECOND), 0);
+    assert_true(datadir_read_superblock(&files, &superblock));
+    assert_memory_equal(&superblock.base.origin, &OTHER_ORIGIN, sizeof OTHER_ORIGIN);
+    assert_memory_equal(&superblock.member, &SECOND, sizeof SECOND);
+    assert_int_equal(superblock.base.slot, BASE.slot);
+    sim_disk_destroy(&disk);
+}
+
+static void a_member_is_bound_to_its_origin(void **state)
+{
+    (void)state;
+    struct sim_disk *disk = sim_disk_new(1, UINT32_MAX);
+    const struct files files = sim_disk_files(disk);
+    const struct paxos_config config = {.cluster_id = {.low = 7},
+                                        .member_count = 1,
+                                        .incarnation = {FIRST}};
+    struct superblock superblock;
+    assert_int_equal(restored_format_member(&files, &BASE, &config), 0);
+    assert_int_equal(restored_change_origin(&files, OTHER_ORIGIN, SECOND), EIO);
+    assert_true(datadir_read_superblock(&files, &superblock));
+    assert_memory_equal(&superblock.base.origin, &BASE.origin, sizeof BASE.origin);
+    assert_memory_equal(&superblock.incarnation, &FIRST, sizeof FIRST);
+    sim_disk_destroy(&disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_files_of_a_node_are_told_from_others),
         cmocka_unit_test(a_directory_that_cannot_be_listed_is_not_formatted),
+        cmocka_unit_test(a_directory_without_members_can_take_another_origin),
+        cmocka_unit_test(a_member_is_bound_to_its_origin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
