@@ -12,6 +12,7 @@ from unittest.mock import MagicMock
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "loadtest/bench"))
 sys.modules["grpc"] = MagicMock()  # `make check` does not require grpcio
+import disks  # noqa: E402
 import page  # noqa: E402
 import plot  # noqa: E402
 import tables  # noqa: E402
@@ -79,8 +80,8 @@ class Tails(unittest.TestCase):
 
     def test_writes_queue_for_a_modelled_disk_and_syncs_take_their_time(self) -> None:
         with tempfile.TemporaryDirectory() as directory:
-            output = subprocess.check_output([sys.executable, "-c", WRITER], cwd=directory, env=os.environ | {
-                "LD_PRELOAD": str(ROOT / "build/release/modelled-disk.so"), "DISK_MB_PER_S": "10", "DISK_SYNC_US": "50000"})
+            output = subprocess.check_output([sys.executable, "-c", WRITER], cwd=directory,
+                                             env=os.environ | disks.PRELOAD | {"DISK_MB_PER_S": "10", "DISK_SYNC_US": "50000"})
         writes_s, sync_s = map(float, output.split())
         self.assertGreaterEqual(writes_s, 0.25)
         self.assertGreaterEqual(sync_s, 0.05)
