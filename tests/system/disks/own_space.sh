@@ -17,6 +17,7 @@ work() { python3 "$here/disks/own_space.py" work "$@" 2>&1; }
 has_logged() { grep -q "$2" "$work/node-$1.log"; }
 owned_mib() { du -sm "$(data "$1")" | cut -f1; }
 owns_reserve() { (($(owned_mib "$1") >= 3 * 40 + 2 * 60)); }
+warns_of_full_disk() { get "$1" -/status | grep -q 'the disk is full. This node goes on .* stays under [23][0-9] MiB'; }
 has_no_secret() { ! grep -rqaF s3cr3t-value "$work"/volume-*/data; }
 has_tail() { (($(stat -c %s "$(data "$1")"/snapshot-* 2>/dev/null | head -1) > $(snapshot_bytes "$1"))); } 2>/dev/null
 snapshot_bytes() { get "$1" -/metrics | awk '$1 == "consens_snapshot_bytes" { print $2 }'; }
@@ -45,7 +46,8 @@ is "the data is written" ok "$(work 10 "${ports[@]}")"
 put_until 0 secret s3cr3t-value >"$work/out"
 for i in 0 1 2; do until_true 20 owns_reserve "$i" && fill "$i"; done
 for i in 0 1 2; do until_true 20 has_logged "$i" event=volume_full; done
-like "the status warns" 'the disk is full. This node goes on .* stays under [23][0-9] MiB' "$(get 0 -/status)"
+# The first report can come while the volume still fills: an allocation that fails gives its space back.
+passes "the status warns" until_true 20 warns_of_full_disk 0
 is "overwrites, locks and reads go on" ok "$(work 100 "${ports[@]}")"
 is "a backup is made" 0 "$("$consens" snapshot save "$work/backup" --endpoints "$(url 1)" &>"$work/out"; echo $?)"
 is "... which 0.9.0 reads" 0 "$("$old" snapshot verify "$work/backup" &>"$work/out"; echo $?)"
