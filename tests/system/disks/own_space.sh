@@ -47,7 +47,8 @@ put_until 0 secret s3cr3t-value >"$work/out"
 for i in 0 1 2; do until_true 20 owns_reserve "$i" && fill "$i"; done
 for i in 0 1 2; do until_true 20 has_logged "$i" event=volume_full; done
 # The first report can come while the volume still fills: an allocation that fails gives its space back.
-passes "the status warns" until_true 20 warns_of_full_disk 0
+until_true 20 warns_of_full_disk 0
+is "the status warns" 0 $?
 is "overwrites, locks and reads go on" ok "$(work 100 "${ports[@]}")"
 is "a backup is made" 0 "$("$consens" snapshot save "$work/backup" --endpoints "$(url 1)" &>"$work/out"; echo $?)"
 is "... which 0.9.0 reads" 0 "$("$old" snapshot verify "$work/backup" &>"$work/out"; echo $?)"
