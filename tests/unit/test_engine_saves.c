@@ -171,6 +171,25 @@ static void a_node_of_a_higher_seat_waits_longer(void **state)
     nodes_free(&nodes);
 }
 
+/* Two voters take no turns (S13), so only the limit keeps their snapshots apart. */
+static void the_second_seat_waits_for_an_eighth_more_log(void **state)
+{
+    (void)state;
+    enum { LIMIT_BYTES = 80000 };
+    struct nodes *nodes = nodes_new_saving(2, 0, LIMIT_BYTES);
+    write_slots(nodes, nodes_run_until_led(nodes), 1);
+    nodes_run(nodes, 100);
+    struct replica *replica = nodes->node[1].replica;
+    uint64_t bytes = LIMIT_BYTES + 2 * kv_bytes(replica->kv);
+    replica->saving.log_bytes = bytes + bytes / 8;
+    nodes_run(nodes, 10);
+    assert_int_equal(replica->saving.number, 0);
+    replica->saving.log_bytes++;
+    nodes_run(nodes, 10);
+    assert_int_equal(replica->saving.number, 1);
+    nodes_free(&nodes);
+}
+
 static void assert_saves(struct nodes *nodes, cs_slot slot)
 {
     nodes_run(nodes, 5);
@@ -596,6 +615,7 @@ int main(void)
         cmocka_unit_test(the_log_grows_to_twice_the_state_or_half_the_memory_limit),
         cmocka_unit_test(a_node_at_rest_makes_a_snapshot_earlier),
         cmocka_unit_test(a_node_of_a_higher_seat_waits_longer),
+        cmocka_unit_test(the_second_seat_waits_for_an_eighth_more_log),
         cmocka_unit_test(a_full_disk_or_a_removed_file_leads_to_a_snapshot),
         cmocka_unit_test(what_a_peer_needs_is_made_at_once),
         cmocka_unit_test(a_node_that_stops_begins_none),
