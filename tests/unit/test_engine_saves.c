@@ -104,6 +104,18 @@ static void each_node_makes_a_snapshot_after_so_many_slots(void **state)
     nodes_free(&nodes);
 }
 
+/* The first snapshot begins with one byte of log more than `bytes`, and no earlier. */
+static void
+assert_saves_above(struct nodes *nodes, struct replica *replica, uint64_t bytes)
+{
+    replica->saving.log_bytes = bytes;
+    nodes_run(nodes, 10);
+    assert_int_equal(replica->saving.number, 0);
+    replica->saving.log_bytes++;
+    nodes_run(nodes, 10);
+    assert_int_equal(replica->saving.number, 1);
+}
+
 static void the_log_grows_to_twice_the_state_or_half_the_memory_limit(void **state)
 {
     (void)state;
@@ -115,12 +127,7 @@ static void the_log_grows_to_twice_the_state_or_half_the_memory_limit(void **sta
         write_slots(nodes, 0, 1);
         uint64_t bytes = kv_bytes(replica->kv);
         replica->settings.state_bytes_max = has_limit ? 2 * bytes : 0;
-        replica->saving.log_bytes = LIMIT_BYTES + (has_limit ? bytes : 2 * bytes);
-        nodes_run(nodes, 10);
-        assert_int_equal(replica->saving.number, 0);
-        replica->saving.log_bytes++;
-        nodes_run(nodes, 10);
-        assert_int_equal(replica->saving.number, 1);
+        assert_saves_above(nodes, replica, LIMIT_BYTES + (has_limit ? bytes : 2 * bytes));
         nodes_free(&nodes);
     }
 }
@@ -181,12 +188,7 @@ static void the_second_seat_waits_for_an_eighth_more_log(void **state)
     nodes_run(nodes, 100);
     struct replica *replica = nodes->node[1].replica;
     uint64_t bytes = LIMIT_BYTES + 2 * kv_bytes(replica->kv);
-    replica->saving.log_bytes = bytes + bytes / 8;
-    nodes_run(nodes, 10);
-    assert_int_equal(replica->saving.number, 0);
-    replica->saving.log_bytes++;
-    nodes_run(nodes, 10);
-    assert_int_equal(replica->saving.number, 1);
+    assert_saves_above(nodes, replica, bytes + bytes / 8);
     nodes_free(&nodes);
 }
 

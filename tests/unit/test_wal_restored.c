@@ -12,6 +12,11 @@
 
 #include <cmocka.h>
 
+static const struct wal_base BASE = {.slot = 9, .origin = {.high = 1, .low = 1}};
+static const struct paxos_id OTHER_ORIGIN = {.high = 3, .low = 3};
+static const struct paxos_id FIRST = {.low = 2};
+static const struct paxos_id SECOND = {.low = 4};
+
 static void the_files_of_a_node_are_told_from_others(void **state)
 {
     (void)state;
@@ -44,14 +49,8 @@ static void a_directory_that_cannot_be_listed_is_not_formatted(void **state)
 {
     (void)state;
     const struct files files = {.list = list_unreadable};
-    const struct wal_base base = {.slot = 9, .origin = {.high = 1, .low = 1}};
-    assert_int_equal(restored_format(&files, &base, (struct paxos_id){.low = 2}), EIO);
+    assert_int_equal(restored_format(&files, &BASE, FIRST), EIO);
 }
-
-static const struct wal_base BASE = {.slot = 9, .origin = {.high = 1, .low = 1}};
-static const struct paxos_id OTHER_ORIGIN = {.high = 3, .low = 3};
-static const struct paxos_id FIRST = {.low = 2};
-static const struct paxos_id SECOND = {.low = 4};
 
 static void a_directory_without_members_can_take_another_origin(void **state)
 {
