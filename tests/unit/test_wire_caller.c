@@ -70,13 +70,15 @@ static void an_undo_step_travels_without_a_credential(void **state)
     buffer_fini(&out);
 }
 
-static void a_scan_or_a_source_travels_alone_and_whole(void **state)
+static void each_optional_field_travels_alone_and_whole(void **state)
 {
     (void)state;
     const struct caller rows[] = {
         {.scan = {.id = 3, .revision = 9}},
         {.source = UINT32_MAX - 1},
         {.scan = {.flags = SCAN_WANTS_LAST}, .source = 5},
+        {.asks_name = true},
+        {.is_sequel = true},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct cs_buffer out = {0};
@@ -91,6 +93,8 @@ static void a_scan_or_a_source_travels_alone_and_whole(void **state)
         struct caller taken = caller_take(&message);
         assert_memory_equal(&taken.scan, &rows[i].scan, sizeof taken.scan);
         assert_int_equal(taken.source, rows[i].source);
+        assert_int_equal(taken.asks_name, rows[i].asks_name);
+        assert_int_equal(taken.is_sequel, rows[i].is_sequel);
         assert_int_equal(message.bytes, 0);
         buffer_fini(&out);
     }
@@ -103,7 +107,7 @@ int main(void)
         cmocka_unit_test(an_undo_step_travels_without_a_credential),
         cmocka_unit_test(an_empty_caller_takes_no_bytes),
         cmocka_unit_test(a_long_name_stays_longer_than_any_users),
-        cmocka_unit_test(a_scan_or_a_source_travels_alone_and_whole),
+        cmocka_unit_test(each_optional_field_travels_alone_and_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -153,6 +153,8 @@ static void what_is_wrong_is_said(void **state)
         {"{\"then\":[[\"delete\",\"k\",{\"keep\":true}]]}", "no such option"},
         {"{\"then\":[[\"put\",\"k\",\"\",{\"ttl_ms\":-1}]]}",
          "ttl_ms must be an integer"},
+        {"{\"then\":[[\"put\",\"k\",\"\",{\"ttl_ms\":9000000000000000000}]]}",
+         "ttl_ms must be an integer"},
         {"{\"then\":[[\"put\",\"k\",\"\",{\"keep\":false}]]}", "keep must be true"},
         {"{\"then\":[[\"put\",\"k\",\"\",1]]}", "options of an operation are a map"},
     };
