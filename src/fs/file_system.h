@@ -26,6 +26,9 @@ int file_system_examine(int directory, struct file_system *out);
 /* True if this open file has the no-copy flag. */
 bool file_system_is_no_copy(int handle);
 
+/* True if a node on the volume of this open file can live in the space that it owns (W9). */
+bool file_system_keeps_space(int handle);
+
 /* True on a tmpfs or ramfs, whose files count against the memory of their writer. */
 bool file_system_is_memory(const char *path);
 

@@ -22,6 +22,7 @@
 #include "cli/remote/hints.h"
 #include "cli/terminal/terminal.h"
 #include "client/request.h"
+#include "fs/file_system.h"
 #include "snapshot/file.h"
 
 #include <linux/magic.h>
@@ -46,6 +47,8 @@ enum {
     // A node needs three times its data and this much (capacity.md). It already has one snapshot.
     NODE_BASE_BYTES = 350 * MIB,
     NODE_COPIES = 2,
+    // Where a node owns that space in advance (W9), it only warns once less than a segment is free.
+    OWNER_BYTES = 128 * MIB,
 };
 
 struct save {
@@ -283,10 +286,30 @@ static int write_part(struct save *save, struct cs_view part)
 }
 
 /*
- * Prunes the series if space is short: hourly backups, and those of runs whose --then has failed,
- * would otherwise block all later runs. Only the new backup's header tells which cluster's backups
- * may go, and how much must. With --leave-space, refuses a backup that would take the space that a
- * node on this disk needs. Before the header, it refuses only if no pruning could help.
+ * Prunes the series if that gives `bytes` of free space: hourly backups, and those of runs whose
+ * --then has failed, would otherwise block all later runs. Only the new backup's header tells which
+ * cluster's backups may go. Returns the free space.
+ */
+static uint64_t prune_for(const struct save *save, uint64_t bytes)
+{
+    uint64_t free_bytes = find_free_bytes(save);
+    bool may_prune = save->series.keep_days > 0 ||
+                     (save->series.keep_count > 0 && save->options.leaves_space);
+    if (may_prune && save->head.file_bytes > 0 && free_bytes < bytes) {
+        bool has_room = series_prune(&save->series, save->head.cluster_id,
+                                     bytes - free_bytes + find_owed_bytes(save));
+        uint64_t deadline_ms = clock_now_ms() + (has_room ? FREEING_MS_MAX : 0);
+        while ((free_bytes = find_free_bytes(save)) < bytes &&
+               clock_now_ms() < deadline_ms) {
+            (void)poll(NULL, 0, 10);
+        }
+    }
+    return free_bytes;
+}
+
+/*
+ * With --leave-space, keeps free what a node on this disk wants, and refuses a backup that would
+ * take what it needs. Before the header, it refuses only if no pruning could help.
  */
 static bool make_space(const struct save *save, struct error *out_error)
 {
@@ -294,17 +317,11 @@ static bool make_space(const struct save *save, struct error *out_error)
     uint64_t bytes = save->head.file_bytes;
     unsigned long long needed_bytes =
         bytes + (leaves_space ? NODE_COPIES * bytes + NODE_BASE_BYTES : 0);
-    unsigned long long free_bytes = find_free_bytes(save);
-    bool may_prune =
-        save->series.keep_days > 0 || (save->series.keep_count > 0 && leaves_space);
-    if (may_prune && bytes > 0 && free_bytes < needed_bytes) {
-        bool has_room = series_prune(&save->series, save->head.cluster_id,
-                                     needed_bytes - free_bytes + find_owed_bytes(save));
-        uint64_t deadline_ms = clock_now_ms() + (has_room ? FREEING_MS_MAX : 0);
-        while ((free_bytes = find_free_bytes(save)) < needed_bytes &&
-               clock_now_ms() < deadline_ms) {
-            (void)poll(NULL, 0, 10);
-        }
+    unsigned long long free_bytes = prune_for(save, needed_bytes);
+    if (leaves_space && free_bytes < needed_bytes &&
+        file_system_keeps_space(save->output.staging)) {
+        needed_bytes = bytes + OWNER_BYTES;
+        free_bytes = prune_for(save, needed_bytes);
     }
     return !leaves_space || free_bytes >= needed_bytes ||
            (bytes == 0 && free_bytes + save->series.stored_bytes >= needed_bytes) ||

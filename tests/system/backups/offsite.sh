@@ -8,7 +8,7 @@ config=$here/../../config
 cd "$work" || exit 1
 ip link set lo up
 mkdir backups etc remote
-mount -t tmpfs -o size=362m none backups || exit 1
+mount -t tmpfs -o size=134m none backups || exit 1
 trap 'umount -l "$work/backups"; finish; exit $?' EXIT
 relocate() { sed "s,/etc/consens,$work/etc,g; s,/var/backups/consens,$work/backups,g; s,/usr/bin/consens,$consens,"; }
 block() { { "$here/../tools/block.sh" "$config/docs/backup.md" "$1" || echo false; } | relocate; }
@@ -23,10 +23,10 @@ start 0
 until_true 30 is_ready 0
 put_until 0 key confidential >out
 
-mount -o remount,size=300m backups
+mount -o remount,size=100m backups
 run_unit
 like 'on a small disk, no backup counts as served' '^74 .*"backup_age_ms":null' "$? $(body_of 0 /-/status)"
-mount -o remount,size=362m backups
+mount -o remount,size=134m backups
 
 export RCLONE_CONFIG=$work/rclone.conf
 printf '%s\n' '[offsite]' 'type = alias' "remote = $work/remote" >rclone.conf
@@ -56,7 +56,7 @@ saved=$(sed -n 's/^saved //p' out)
 mv "$saved" large && rm backups/*
 for year in 2001 2002 2003 2004 2999; do cp large "backups/consens-${year}0101T000000Z.snapshot"; done
 echo BACKUP_KEEP=2 >>etc/backup.env
-leave_room_for() { mount -o "remount,size=$((351 * 1024 * 1024 + $1 * $(stat -c %s large)))" backups; } # FILES
+leave_room_for() { mount -o "remount,size=$((129 * 1024 * 1024 + ($1 - 2) * $(stat -c %s large)))" backups; } # FILES
 leave_room_for 5
 run_unit
 is 'short of space, only surplus backups go' '74 2003 2004 2999' "$? $(find backups -type f | cut -c 17-20 | sort | xargs)"

@@ -27,12 +27,13 @@ fill() { # FILE: 30 backups, all within the retention
     rm -f b/consens-* b/link* b/other
     for hours in {1..24} 48 72 96 120 144 168; do cp "$1" "$(name_of "$hours")"; done
 }
-# lack FILES: another program takes so much that --leave-space lacks the space of almost so many backups.
+# lack FILES [MIB COPIES]: another program takes so much that --leave-space lacks the space of almost so many backups.
+# MIB and COPIES of a backup are the aim; by default the least that it accepts.
 lack() {
     local bytes free
     : >b/other && sync -f b
     bytes=$(stat -c %s old) free=$(df -B1 --output=avail b | tail -n 1)
-    fallocate -l $((free - 350 * 1024 * 1024 - 3 * bytes + $1 * bytes - bytes / 2)) b/other && sync -f b
+    fallocate -l $((free - ${2:-128} * 1024 * 1024 - ${3:-1} * bytes + $1 * bytes - bytes / 2)) b/other && sync -f b
 }
 
 is_far_from_midnight() { ((($(date +%s) + 60) % 86400 > 60)); } # when a daily backup ages out
@@ -58,6 +59,10 @@ for endpoint in "${endpoints[@]}"; do
         "$(run "$endpoint" --leave-space)"
     fill new && lack 5
     like 'but as many of its own as make room' '^0 26 ' "$(run "$endpoint" --leave-space)"
+    fill new && lack 5 350 3
+    like "also for a node's full room" '^0 26 ' "$(run "$endpoint" --leave-space)"
+    fill new && lack 24 350 3
+    like 'without which it saves all the same, as a node owns its space' '^0 3[01] ' "$(run "$endpoint" --leave-space)"
     fill new && lack 24
     like 'and none if that would leave fewer than seven' '^74 30 .*Enlarge the disk' "$(run "$endpoint" --leave-space)"
 done

@@ -36,6 +36,9 @@ for i in $(seq "$data_mb"); do insist "$(url 0)/k$i" -XPUT --data-binary @value 
 run_unit && cp "$(backups)" first && add_older days 7 && run_unit
 is 'the smaller volume keeps a week of daily backups' '0 7' "$? $(backups | grep -vc "$(date -u +%Y%m%d)T")"
 
+mount -o "remount,size=$(((14 * data_mb + 600) * 1000000))" volume && run_unit
+is 'and so does one that was just enough for 0.9.0' '0 7' "$? $(backups | grep -vc "$(date -u +%Y%m%d)T")"
+
 mount -o "remount,size=$(size_for 'with the recommended')" volume
 add_older hours 23 && run_unit
 code=$?
