@@ -6,6 +6,7 @@
 
 #include "datadir/notes.h"
 #include "paxos/member.h"
+#include "wal/segment.h"
 #include "wal/spares.h"
 
 #include <errno.h>
@@ -218,6 +219,16 @@ static bool is_superseded(struct work *work)
                        id_equal(old.config.cluster_id, current.config.cluster_id));
 }
 
+/* Deletes an old file that only holds space (W9), since the new files need that. */
+static void drop_if_spare(void *context, const char *name)
+{
+    enum segment_kind segment = SEGMENT_LOG;
+    uint64_t number = 0;
+    if (segment_parse_name(name, &segment, &number) && segment != SEGMENT_LOG) {
+        sweep_file(&(struct sweep){context, NAME(OLD), NULL}, name);
+    }
+}
+
 /* Marks the replaced files for deletion, or keeps them if they may have a write's only copy. */
 static void end_old_files(struct work *work, struct datadir_name *out_kept)
 {
@@ -228,6 +239,7 @@ static void end_old_files(struct work *work, struct datadir_name *out_kept)
         rename_durably(work, NAME(OLD), NAME(DROPPED));
         return;
     }
+    visit(work, NAME(OLD), &(const struct files_listing){drop_if_spare, work});
     *out_kept = keep_place(work, NAME(OLD), is_recovery ? KEPT_RECOVERY : KEPT_REJOIN);
     if (work->error == 0 && is_recovery) { // if the mark stays, it does no harm
         (void)work->files->remove_file(work->files->context,

@@ -106,6 +106,7 @@ out=$(force d --json)
 is "also from its last step" "$acknowledged d/n1/before-recovery-1" \
     "$(value_of revision <<<"$out") $(value_of kept <<<"$out")"
 is "the old files are kept" "$before" "$(cd d/n1/before-recovery-1 && cksum superblock log-*)"
+is "but not their unused space" '' "$(find d/n1/before-recovery-1 -name 'ready-*' -o -name 'prepare-*')"
 is "a repeated command recovers nothing again" d/n1/before-recovery-1 "$(force d --json | value_of kept)"
 is "and other files stay" mine "$(cat d/n1/notes)"
 
