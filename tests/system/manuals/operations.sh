@@ -395,6 +395,8 @@ is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1
 
 # ---- Serve again from one node; Replace a member
 for i in 2 3; do follow $i "$MOVE_ASIDE"; done
+is "a directory that was moved aside keeps no unused space" '' "$(find m2/var/lib/consens -name 'ready-*' -o -name 'prepare-*')"
+like "but all its data" ' [1-9][0-9]* keys' "$(on 2 'env -u CONSENS_CONFIG consens recover aside.snapshot --data /var/lib/consens/n2.old-*' 2>&1)"
 follow 1 'consens recover /' && follow 1 'recover --force' && until_true 60 is_ready 1
 is "one node serves again" "0 recovered" "$? $(get_until 1 order)"
 for i in 2 3; do follow $i "$START_NODE"; done
