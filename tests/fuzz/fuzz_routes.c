@@ -265,6 +265,16 @@ static const char *path_of(const struct mg_request_info *info)
     return path;
 }
 
+/* The node parses a request with such a target by itself, even if civetweb has refused it. */
+static bool is_reparsed(const char *target)
+{
+    bool has_line_end = false;
+    for (const char *at = target; (at = strchr(at, '%')) != NULL; at++) {
+        has_line_end = has_line_end || (at[1] == '0' && strspn(at + 2, "aAdD") > 0);
+    }
+    return parse_is_absolute(target) || (target[0] == '/' && has_line_end);
+}
+
 static void check_call(const struct mg_connection *conn)
 {
     static struct cs_buffer key;
@@ -420,7 +430,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         struct answered answered = take_answer(view_of_buffer(&conn.written));
         bool is_served = head != FAKE_HEAD_BAD ||
                          (http_status == 400 && conn.info.http_version != NULL &&
-                          parse_is_absolute(conn.info.request_uri));
+                          is_reparsed(conn.info.request_uri));
         CHECK(is_served || (conn.is_closing && is_drained));
         const char *method = is_served ? conn.info.request_method : NULL;
         check_size(&answered, view_of_buffer(&conn.written), method);
