@@ -7,7 +7,8 @@ launch() { # KIND-OF-STDERR COMMAND...: in $work, through processes.py
 }
 await_ready() { until_true 30 is_ready 0 && pid=$(<"$work/pid"); }
 
-threads_named() { grep -lsx -- "$1" /proc/"$pid"/task/*/comm | cut -d / -f 5; }
+# The oldest one, as /proc lists them in that order: a new thread has its creator's name until it sets its own.
+thread_named() { find /proc/"$pid"/task -mindepth 1 -maxdepth 1 -printf '%p/comm\n' | xargs grep -lsx -- "$1" | sed -n 1p | cut -d / -f 5; }
 signal_threads() { "$here/crashes/processes.py" signal "$pid" "$@"; } # NAME TID...
 
 # await_end: sets $ending, such as `SIGSEGV` or `exit 71`, and $report.
@@ -23,7 +24,7 @@ check_function_names() {
     local ports offset command=("${@:2}")
     free_ports 1
     launch open env PORT="${ports[0]}" "${command[@]:-$1}" server
-    await_ready && signal_threads SIGSEGV "$(threads_named engine)"
+    await_ready && signal_threads SIGSEGV "$(thread_named engine)"
     await_end
     is 'a fault ends the node by its signal' SIGSEGV "$ending"
     like 'its report names functions' 'thread=engine .*[" ]run_engine@0x' "$report"

@@ -7,7 +7,7 @@
 cd "$work" || exit 1
 free_ports 1
 node=(env PORT="${ports[0]}" "$consens" server)
-signal_node() { await_ready && signal_threads "$1" "$(threads_named engine)" && await_end; }
+signal_node() { await_ready && signal_threads "$1" "$(thread_named engine)"; await_end; }
 stop() { kill "$(<pid)" 2>/dev/null; await_end; }
 logs_once() { is "$1" "$2 1" "$ending $(grep -c "event=crash signal=$2 " <<<"$report")"; } # WHAT SIGNAL
 
@@ -47,7 +47,7 @@ until_true 30 curl -fso /dev/null "$(url 0)/health" && pid=$(<pid) && signal_thr
 like 'consens etcd reports a fault of its main thread, with the name of the node' '^SIGSEGV .* m1 event=crash .* server_run@' "$ending $report"
 
 launch open "$consens" dev 1 --port "${ports[0]}"
-await_ready && pid=$(pgrep -P "$pid") && signal_threads SIGSEGV "$(threads_named wal)"
+await_ready && pid=$(pgrep -P "$pid") && signal_threads SIGSEGV "$(thread_named wal)"
 until_true 20 grep -q 'killed by signal 11' node-0.log && stop
 like 'consens dev shows the report of a node' '^n1 \| .*event=crash .*thread=wal .*log_thread_run@' "$report"
 
@@ -61,7 +61,7 @@ plant() { launch open env LD_PRELOAD="$work/plant.so" FAULT="$1" "${node[@]}" &&
 commit() { # FAULT THREAD...
     local name threads=()
     plant "$1"
-    for name in "${@:2}"; do threads+=("$(threads_named "$name" | head -n 1)"); done
+    for name in "${@:2}"; do threads+=("$(thread_named "$name")"); done
     signal_threads SIGSYS "${threads[@]}"
     await_end
 }
@@ -104,7 +104,7 @@ has_no_blocking_thread() {
     for thread in "/proc/$pid/task/"*; do
         mask=$(grep -soP '^SigBlk:\t\K.*' "$thread/status") && ((0x$mask & fatal)) && blocking+=" $(cat "$thread/comm")"
     done
-    [ -z "$blocking" ] && [ -n "$(threads_named grpc)" ]
+    [ -z "$blocking" ] && [ -n "$(thread_named grpc)" ]
 }
 have_all_stacks() {
     local thread
@@ -120,7 +120,7 @@ is "none of the ${#threads[@]} threads blocks a fatal signal" '' "$blocking"
 signal_threads SIGSYS "${threads[@]}"
 until_true 20 have_all_stacks
 is 'each has an alternate stack' '' "$without"
-for name in ZMQbg/IO/0 ZMQbg/Reaper civetweb-worker grpc log; do like "they include $name" . "$(threads_named $name)"; done
+for name in ZMQbg/IO/0 ZMQbg/Reaper civetweb-worker grpc log; do like "they include $name" . "$(thread_named $name)"; done
 stop
 for name in ZMQbg/IO/0 ZMQbg/Reaper civetweb-worker log engine; do
     commit overflow $name
