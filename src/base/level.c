@@ -6,7 +6,8 @@
 #include <stddef.h>
 
 static const char *const FIRST_RELEASES[] = {
-    [2] = "0.2.0", [3] = "0.3.0", [4] = "0.4.0", [5] = "0.5.0", [6] = "0.6.0",
+    [2] = "0.2.0", [3] = "0.3.0", [4] = "0.4.0",
+    [5] = "0.5.0", [6] = "0.6.0", [7] = "0.11.0",
 };
 
 _Static_assert(sizeof FIRST_RELEASES / sizeof FIRST_RELEASES[0] == LEVEL_OWN + 1,

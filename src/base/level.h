@@ -12,12 +12,12 @@
 
 #include <stdint.h>
 
-#define RELEASE_VERSION "0.10.0"
+#define RELEASE_VERSION "0.11.0"
 
 enum {
     LEVEL_PLAIN = 0, // put, delete and sessions: everything that release ab99a58 reads
     LEVEL_FIRST = 1, // commands encoded as transaction branches: release d24b885
-    LEVEL_OWN = 6,   // the highest level that this release supports
+    LEVEL_OWN = 7,   // the highest level that this release supports
 };
 
 enum {
@@ -62,6 +62,10 @@ enum {
     LEVEL_REPLACED_USERS = 6,
     // An announcement has inner addresses, and may lack the URL of etcd's API (N3).
     LEVEL_INNER_ADDRESSES = 6,
+    // A put that brings back a deleted key with the rest of its TTL.
+    LEVEL_UNDO = 7,
+    // The operation erase, which removes a key's old values from every node's history.
+    LEVEL_ERASE = 7,
 };
 
 /*
