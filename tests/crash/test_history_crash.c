@@ -2,7 +2,7 @@
 #include "node/starting/history_file.h"
 
 #include "base/digest.h"
-#include "kv/history/history.h"
+#include "kv/history/history_pack.h"
 #include "snapshot/worker.h"
 #include "support/disk.h"
 #include "unit/support/cases_rig.h"
@@ -135,6 +135,8 @@ static void assert_true_history(const struct history *history)
         assert_int_equal(got.deleted_reason, wanted.deleted_reason);
         assert_same_item(&got.item, &wanted.item);
         assert_same_item(&got.old, &wanted.old);
+        assert_int_equal(got.old.deadline_ms, wanted.old.deadline_ms);
+        assert_int_equal(got.old.deadline_ms > 0, got.old.ttl_ms > 0);
     }
 }
 
@@ -182,7 +184,25 @@ static void the_format_is_the_released_one(void **state)
     assert_int_equal(world.files.sync_file(world.files.context, handle), 0);
     assert_int_equal(world.files.sync_directory(world.files.context), 0);
     assert_true(sim_disk_read_media(world.disk, NAME, 0, content, bytes));
-    assert_int_equal(digest_64(content, bytes, 0), 0x22dbb336e9f010a6);
+    assert_int_equal(digest_64(content, bytes, 0), 0xd704ef5dcd3a9982);
+}
+
+/* The deletion of "k" = "v" with a TTL of 9 ms, as release 0.10.0 has saved it. */
+static void a_record_without_a_deadline_loads(void **state)
+{
+    (void)state;
+    static const uint8_t RECORD[] = {
+        [0] = 2,    [24] = 1,  [32] = 1, [40] = 1,
+        [48] = 9,   [64] = 1,  [72] = 1, [80] = REASON_DELETED,
+        [83] = 'k', [84] = 'v'};
+    struct kv *kv = kv_new();
+    kv_keep_history(kv, (struct history_limits){.bytes_max = HISTORY_BYTES});
+    history_unpack_begin(kv, 1);
+    assert_true(history_unpack(kv, view_of(RECORD, sizeof RECORD), 1, 2));
+    const struct kv_item old = history_read(kv_history(kv), kv_history(kv)->first).old;
+    assert_true(view_is_text(old.value, "v") && old.ttl_ms == 9);
+    assert_int_equal(old.deadline_ms | old.lease, 0);
+    kv_destroy(&kv);
 }
 
 static void a_lower_limit_loads_the_newest_part(void **state)
@@ -319,6 +339,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_whole_history_survives_any_number_of_starts),
         TEST(the_format_is_the_released_one),
+        TEST(a_record_without_a_deadline_loads),
         TEST(a_lower_limit_loads_the_newest_part),
         TEST(the_file_of_another_history_is_removed),
         TEST(damage_costs_only_the_older_changes),

@@ -146,7 +146,8 @@ static size_t extras_bytes(const struct kv_item *item)
 
 static void put_extras(uint8_t *to, const struct kv_item *item)
 {
-    const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
+    const struct extras extras = {item->ttl_ms, lease_or_deadline_of(item),
+                                  item->owner.bytes};
     (void)store_view(store_view(to, view_of(&extras, sizeof extras)), item->owner);
 }
 
@@ -368,7 +369,7 @@ uint64_t history_bytes(const struct history *history)
            history->apart_bytes + revision_view_index_bytes(history->index);
 }
 
-/* Fills in the value, the TTL, the lease and the owner. False: they are lost. */
+/* Fills in the value, the TTL, the deadline, the lease and the owner. False: they are lost. */
 static bool read_old_value(const struct header *header, struct kv_item *item)
 {
     if (header->place == VALUE_NOWHERE) {
@@ -384,7 +385,7 @@ static bool read_old_value(const struct header *header, struct kv_item *item)
         struct extras extras;
         memcpy(&extras, at, sizeof extras);
         item->ttl_ms = extras.ttl_ms;
-        item->lease = extras.lease;
+        set_lease_or_deadline(item, extras.lease_or_deadline);
         item->owner = view_of(at + sizeof extras, extras.owner_bytes);
     }
     return true;

@@ -67,7 +67,10 @@ struct history {
     uint64_t revision_start_bytes; // appended_bytes when that revision began
 };
 
-/* Views are valid until the next apply, sweep or trim. Items have no deadline. */
+/*
+ * Views are valid until the next apply, sweep or trim. Only `old` has a deadline, and it is 0 in a
+ * record that an earlier release has saved.
+ */
 struct history_record {
     uint64_t revision;
     uint64_t time_ms; // log time

@@ -11,7 +11,7 @@ enum {
     OLD_MODIFIED,
     OLD_VERSION,
     OLD_TTL,
-    OLD_LEASE,
+    OLD_LEASE_OR_DEADLINE,
     WORDS
 };
 enum { KEY, VALUE, OLD_VALUE, OLD_OWNER, SIZES };
@@ -22,6 +22,7 @@ enum {
     IS_LOST_AT,
     FIXED_BYTES,
 };
+enum { HAS_DEADLINE = 128 }; // in the byte of the reason
 
 static size_t packed_bytes(const struct history_record *record)
 {
@@ -54,7 +55,7 @@ static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
                                                     : record->deleted_revision,
                                    old->version,
                                    old->ttl_ms,
-                                   old->lease};
+                                   lease_or_deadline_of(old)};
     const size_t sizes[SIZES] = {item->key.bytes, item->value.bytes, old->value.bytes,
                                  old->owner.bytes};
     for (size_t i = 0; i < WORDS; i++) {
@@ -63,7 +64,7 @@ static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
     for (size_t i = 0; i < SIZES; i++) {
         store_u32(to + SIZES_AT + 4 * i, (uint32_t)sizes[i]);
     }
-    to[REASON_AT] = (uint8_t)record->reason;
+    to[REASON_AT] = (uint8_t)(record->reason | (old->deadline_ms > 0 ? HAS_DEADLINE : 0));
     to[DELETED_REASON_AT] = (uint8_t)record->deleted_reason;
     to[IS_LOST_AT] = record->is_old_value_lost;
     return store_view(store_view(store_view(to + FIXED_BYTES, item->key), old->value),
@@ -97,6 +98,7 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
         return false;
     }
     const uint8_t *at = take_view(rest, FIXED_BYTES).data;
+    const uint8_t reason = at[REASON_AT] % HAS_DEADLINE;
     for (size_t i = 0; i < WORDS; i++) {
         words[i] = load_u64(at + 8 * i);
     }
@@ -107,13 +109,13 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
         sizes[OLD_OWNER] > LIMIT_KEY_BYTES || sizes[VALUE] > LIMIT_VALUE_BYTES ||
         sizes[OLD_VALUE] > LIMIT_VALUE_BYTES ||
         sizes[KEY] + sizes[OLD_VALUE] + sizes[OLD_OWNER] > rest->bytes ||
-        at[REASON_AT] >= CHANGE_REASONS || at[DELETED_REASON_AT] >= CHANGE_REASONS) {
+        reason >= CHANGE_REASONS || at[DELETED_REASON_AT] >= CHANGE_REASONS) {
         return false;
     }
     *out = (struct history_record){
         .revision = words[REVISION],
         .time_ms = words[TIME],
-        .reason = (enum change_reason)at[REASON_AT],
+        .reason = (enum change_reason)reason,
         .item = {.key = take_view(rest, sizes[KEY]),
                  .value.bytes = sizes[VALUE],
                  .ttl_ms = words[TTL]},
@@ -128,8 +130,8 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
                                 .created_revision = words[OLD_CREATED],
                                 .modified_revision = words[OLD_MODIFIED],
                                 .version = words[OLD_VERSION],
-                                .ttl_ms = words[OLD_TTL],
-                                .lease = words[OLD_LEASE]};
+                                .ttl_ms = words[OLD_TTL]};
+    set_lease_or_deadline(&out->old, words[OLD_LEASE_OR_DEADLINE]);
     out->is_old_value_lost = at[IS_LOST_AT] != 0;
     out->old.owner = take_view(rest, sizes[OLD_OWNER]);
     return words[OLD_CREATED] > 0 && words[OLD_CREATED] <= words[OLD_MODIFIED] &&

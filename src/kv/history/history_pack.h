@@ -5,12 +5,13 @@
  * little endian:
  *
  *   8 bytes each  revision; log time (ms); the new item's TTL (ms); of the old item: created,
- *                 modified, version, TTL (ms), lease
+ *                 modified, version, TTL (ms), and the deadline (log time) or else the lease
  *   4 bytes each  the sizes of: the key, the new value, the old value, the old owner
  *   1 byte each   enum change_reason of the change, and of the tombstone; 1: the old value is lost
  *   then          the key, the old value, the old owner
  *
- * A creation has version 0, and `modified` is the revision of the key's tombstone, or 0.
+ * A creation has version 0, and `modified` is the revision of the key's tombstone, or 0. A record
+ * with a deadline has 128 added to its reason, so that earlier releases do not take it for a lease.
  *
  * Thread: the owner of the state.
  */

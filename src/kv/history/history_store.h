@@ -60,7 +60,7 @@ struct numbers { // of the old item
 
 struct extras { // most items have none
     uint64_t ttl_ms;
-    uint64_t lease;
+    uint64_t lease_or_deadline; // the deadline with a TTL, which excludes a lease
     uint64_t owner_bytes;
 };
 
@@ -74,6 +74,16 @@ struct block_entry {
     uint64_t last_revision;
     struct block *block;
 };
+
+static inline uint64_t lease_or_deadline_of(const struct kv_item *item)
+{
+    return item->ttl_ms > 0 ? item->deadline_ms : item->lease;
+}
+
+static inline void set_lease_or_deadline(struct kv_item *item, uint64_t number)
+{
+    *(item->ttl_ms > 0 ? &item->deadline_ms : &item->lease) = number;
+}
 
 static inline struct block_entry *entry_at(const struct history *history, uint64_t number)
 {
