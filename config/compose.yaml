@@ -19,7 +19,6 @@ x-environment: &environment
   CONSENS_SECRET: /secret/secret
   CONSENS_JOIN: "1" # a node that has lost its volume copies the data from the others
   CONSENS_LIMITS_MEMORY: 20% # of the machine; remove it if you give each node a mem_limit
-  CONSENS_LIMITS_RETENTION: 24h
   TMPDIR: /backups # for backups to stdout; a tmpfs would count as memory
   CONSENS_RESTORE: # these two come from your shell, for one `up`
   CONSENS_RECOVER:

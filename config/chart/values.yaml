@@ -28,8 +28,7 @@ tokens: {}
 #    read: [config/]
 #    write: [app/]
 
-# Further settings, by their variables. CONSENS_LIMITS_RETENTION is 24h, unless you set it or
-# CONSENS_LIMITS_HISTORY.
+# Further settings, by their variables.
 env: {}
 #  CONSENS_LOG_LEVEL: debug
 

@@ -123,7 +123,7 @@ enum {
     /* ---- the history ---- */
     LIMIT_HISTORY_BYTES = 16 * 1024 * 1024, // default of limits/history
     LIMIT_HISTORY_MS =
-        300 * 1000, // its retention with an etcd port: Kubernetes compacts as often
+        300 * 1000, // the least retention with an etcd port: Kubernetes compacts as often
 
     /* ---- watches and connections: memory.h and descriptors.h limit their number ---- */
     LIMIT_OPEN_FILES = 1 << 18, // the node raises its soft limit up to this
@@ -196,5 +196,7 @@ _Static_assert(LIMIT_CLIENT_MESSAGE_BYTES >= 2 * LIMIT_COMMAND_BYTES,
     ((uint64_t)9000000000 * 1000) // TTL of a lease of etcd's API, as there
 
 #define LIMIT_RETENTION_MS ((uint64_t)3650 * 86400 * 1000) // of the history
+#define LIMIT_RETENTION_DEFAULT_MS                                                       \
+    ((uint64_t)86400 * 1000) // a deletion can be undone for a day
 
 #endif

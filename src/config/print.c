@@ -17,10 +17,7 @@ static void print_head(const struct settings *settings, FILE *stream)
     if (settings->history_bytes_max > settings->limit_history_bytes) {
         (void)fprintf(stream,
                       "# limits/history is not set, so the history grows beyond it "
-                      "to hold %s.\n",
-                      settings->history_retention_ms == LIMIT_HISTORY_MS
-                          ? "five minutes"
-                          : "the retention");
+                      "to hold the retention.\n");
     }
     if (settings->is_from_variables && settings->has_own_node) {
         (void)fprintf(stream, "# The nodes come from the environment; this one is %s.\n",

@@ -439,6 +439,9 @@ static void choose_limits(const struct settings_source *source,
     }
     if (settings->limit_history_bytes == 0) {
         settings->limit_history_bytes = history_bytes;
+        if (settings->retention_ms == 0) {
+            settings->retention_ms = LIMIT_RETENTION_DEFAULT_MS;
+        }
         settings->history_retention_ms =
             larger(settings->retention_ms, settings->has_etcd ? LIMIT_HISTORY_MS : 0);
     }

@@ -109,10 +109,10 @@ struct settings {
     uint64_t log_segment_bytes;
     uint64_t limit_key_bytes;
     uint64_t limit_value_bytes;
-    uint64_t retention_ms;        // as limits/retention or etcd's flags ask; 0: not set
-    uint64_t retention_revisions; // likewise, in etcd's revision mode
+    uint64_t retention_ms;        // 0: not set, and the history has a fixed size
+    uint64_t retention_revisions; // as etcd's flags ask in revision mode
     uint64_t limit_history_bytes; // the history may always take this much
-    // With a retention it grows beyond that, up to the maximum. 0: none, and both sizes are equal.
+    // For this retention it grows beyond that, up to the maximum. 0: its size is fixed.
     uint64_t history_retention_ms;
     uint64_t history_bytes_max;
     bool has_etcd;               // some node of the settings has an etcd port

@@ -471,25 +471,26 @@ static void the_flags_of_compaction_only_raise_the_retention(void **state)
         bool warns;
     } CASES[] = {
         {RETENTION "24h", 1440, 0, false},
-        {RETENTION "1.5h30m --auto-compaction-mode periodic", 120, 0, false},
-        {"ETCD_AUTO_COMPACTION_RETENTION=010", 600, 0, false},
+        {RETENTION "25.5h30m --auto-compaction-mode periodic", 1560, 0, false},
+        {"ETCD_AUTO_COMPACTION_RETENTION=030", 1800, 0, false},
         {RETENTION "99999999999999999999", 5256000, 0, false},
-        {RETENTION "2s", 5, 0, false},
-        {RETENTION "0", 5, 0, false},
+        {RETENTION "2s", 1440, 0, false},
+        {RETENTION "0", 1440, 0, false},
         {RETENTION "1 CONSENS_LIMITS_RETENTION=1d", 1440, 0, false},
+        {RETENTION "2 CONSENS_LIMITS_RETENTION=1h", 120, 0, false},
         {RETENTION "48 CONSENS_LIMITS_RETENTION=1d", 2880, 0, false},
         {RETENTION "48 CONSENS_LIMITS_HISTORY=8M", 0, 0, false},
-        {RETENTION "1000 ETCD_AUTO_COMPACTION_MODE=revision", 5, 1000, false},
-        {RETENTION "1s --auto-compaction-mode revision", 5, 1000000000, false},
-        {RETENTION "1 --auto-compaction-mode daily", 60, 0, true},
+        {RETENTION "1000 ETCD_AUTO_COMPACTION_MODE=revision", 1440, 1000, false},
+        {RETENTION "1s --auto-compaction-mode revision", 1440, 1000000000, false},
+        {RETENTION "1 --auto-compaction-mode daily", 1440, 0, true},
         {RETENTION "7d", 10080, 0, false},
-        {RETENTION "1w", 5, 0, true},
-        {RETENTION "-1h", 5, 0, true},
-        {RETENTION "-1 --auto-compaction-mode revision", 5, 0, true},
-        {YAML, 480, 0, false},
+        {RETENTION "1w", 1440, 0, true},
+        {RETENTION "-1h", 1440, 0, true},
+        {RETENTION "-1 --auto-compaction-mode revision", 1440, 0, true},
+        {YAML, 4800, 0, false},
     };
     scratch_write("etcd.yml",
-                  "auto-compaction-mode: periodic\nauto-compaction-retention: 8\n");
+                  "auto-compaction-mode: periodic\nauto-compaction-retention: 80\n");
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         load(CASES[i].line);
         assert_int_equal(settings.history_retention_ms, CASES[i].minutes * 60000);

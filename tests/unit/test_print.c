@@ -71,6 +71,8 @@ static void sections_are_named_once_and_values_quoted(void **state)
     read_all("out.cfg", text, sizeof text);
     assert_string_equal(
         text, "# The settings in effect, from defaults, file, environment and flags.\n"
+              "# limits/history is not set, so the history grows beyond it to hold the "
+              "retention.\n"
               "# Node NAME keeps its data in DATA/NAME.\n"
               "cluster\n"
               "    name = \"consens\"\n"
@@ -114,8 +116,8 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "    limits\n"
               "        key = 1K\n"
               "        value = 1M\n"
-              "        history = 16M\n"
-              "        retention = \"\"\n"
+              "        # history = 16M\n"
+              "        retention = 24h\n"
               "        memory = \"60%\"\n");
 }
 

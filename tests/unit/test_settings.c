@@ -139,10 +139,11 @@ static void a_history_without_a_fixed_size_follows_the_retention(void **state)
         uint64_t retention_ms;
         uint64_t bytes_max;
     } CASES[] = {
-        {"memory = 600M", "localhost:2379", 300000, 125 << 20},
-        {"memory = 1M", "localhost:2379", 300000, 64 << 20},
-        {"memory = 600M", NULL, 0, 16 << 20},
-        {"memory = 600M\n        retention = 24h", NULL, 86400000, 125 << 20},
+        {"memory = 600M", "localhost:2379", 86400000, 125 << 20},
+        {"memory = 1M", "localhost:2379", 86400000, 64 << 20},
+        {"memory = 600M", NULL, 86400000, 125 << 20},
+        {"memory = 600M\n        retention = 1h", NULL, 3600000, 125 << 20},
+        {"memory = 600M\n        retention = \"\"", NULL, 86400000, 125 << 20},
         {"memory = 600M\n        retention = 90d", "localhost:2379", 7776000000,
          125 << 20},
         {"memory = 600M\n        retention = 1m", "localhost:2379", 300000, 125 << 20},

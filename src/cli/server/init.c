@@ -145,15 +145,11 @@ static struct address append_addresses(struct cs_buffer *out, const struct addre
     return any;
 }
 
-#define SERVER "server\n    limits\n        retention = 24h\n"
-
 static void append_config(struct cs_buffer *out, const struct plan *plan)
 {
     text_append(out,
                 "# All nodes use this file. \"consens config show --config " CONFIG_FILE
                 "\" lists all settings.\n");
-    // Scripts append nodes to a file without --data, and keys of `server` to one with it.
-    text_append(out, plan->data == NULL ? SERVER : "");
     text_append(out, "cluster\n"
                      "    secret = \"secret\"\n"
                      "    node\n");
@@ -166,7 +162,7 @@ static void append_config(struct cs_buffer *out, const struct plan *plan)
         }
     }
     if (plan->data != NULL) {
-        text_format(out, SERVER "    data = \"%s\"\n", plan->data);
+        text_format(out, "server\n    data = \"%s\"\n", plan->data);
     }
 }
 

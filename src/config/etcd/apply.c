@@ -404,8 +404,12 @@ static void take_retention(const struct as_etcd_raw_settings *raw,
     } else {
         int64_t ms =
             *unit == '\0' ? clamp(number, 0, INT32_MAX) * HOUR_MS : number / NS_PER_MS;
-        settings->retention_ms =
-            (uint64_t)clamp(ms, (int64_t)settings->retention_ms, LIMIT_RETENTION_MS);
+        uint64_t least_ms = settings->retention_ms > 0 ? settings->retention_ms
+                                                       : LIMIT_RETENTION_DEFAULT_MS;
+        if (ms > 0) {
+            settings->retention_ms =
+                (uint64_t)clamp(ms, (int64_t)least_ms, LIMIT_RETENTION_MS);
+        }
     }
 }
 

@@ -215,7 +215,6 @@ log_warnings(struct operator_log *logged, const struct replica *replica, uint64_
 
 /*
  * Warns, at most hourly, that the history's size limit drops changes before their retention ends.
- * Only a retention that the operator has set counts; history_misses.h covers the default.
  */
 static void log_history_cut(struct operator_log *logged,
                             const struct replica *replica,

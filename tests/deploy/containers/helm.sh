@@ -126,9 +126,6 @@ part_files() {
     like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24", --keep-nonempty' "$(render -f values.yaml --set backup.keep=3)"
     like 'unless the image is too old' 'keep, "7"]' "$(render -f values.yaml --set image.tag=0.8.0)"
     like 'which 0.10.0 is not' 'keep-days' "$(render -f values.yaml --set image.tag=0.10.0)"
-    retention() { render "$@" | sed -n '/CONSENS_LIMITS_RETENTION/{n;s/.*: //p}' | xargs; }
-    is 'the retention is a day, unless the values decide' 24h,7d, \
-        "$(retention),$(retention --set env.CONSENS_LIMITS_RETENTION=7d),$(retention --set env.CONSENS_LIMITS_HISTORY=32M)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
     like 'a ServiceMonitor declares its token' '"token","add","prometheus".*"--monitor","--https-only"' "$(render --set serviceMonitor.enabled=true)"
 }

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# With the settings of each new installation, a deletion of 20 MB can be undone, also after backups.
-# deploy/containers/helm.sh does the same for the chart.
+# Without settings, and with those of each new installation, a deletion of 20 MB can be undone, also after backups.
 # needs: more time (released/same_as_release.sh checks the file of init)
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -25,6 +24,7 @@ undoes() { # WHAT, NAME=VALUE...
     rm -r data backups
 }
 free_ports 1
+CONSENS_ENDPOINTS=$(url 0) undoes 'no settings' "PORT=${ports[0]}"
 "$consens" init "127.0.0.1:${ports[0]}" &>out
 CONSENS_CONFIG=consens.cfg undoes 'the file of init'
 printf 'server\n    limits\n        retention = 90m\n' >>consens.cfg
@@ -34,5 +34,5 @@ CONSENS_CONFIG=package.cfg undoes 'the package'
 mapfile -t limits < <(sed -En 's/^  (CONSENS_LIMITS_\w+): (\S+).*/\1=\2/p' "$config/compose.yaml")
 CONSENS_ENDPOINTS=$(url 0) undoes 'the limits of Compose' "PORT=${ports[0]}" "${limits[@]}"
 
-CONSENS_CONFIG=package.cfg serve CONSENS_LIMITS_HISTORY=16M
+CONSENS_CONFIG=package.cfg serve CONSENS_LIMITS_HISTORY=16M CONSENS_LIMITS_RETENTION=7d
 like 'a fixed history gets a warning at the start' 'warn.*event=retention_ignored' "$(<node-0.log)"

@@ -44,5 +44,7 @@ like '... with the length of the history' 'warn.*retention_cut kept_seconds=[0-9
 restart CONSENS_LIMITS_RETENTION=7d CONSENS_LIMITS_HISTORY=8M
 until_true 10 cuts >/dev/null
 is 'a fixed size prevails too' '8388608 1' "$(limit history_bytes) $(cuts)"
+restart CONSENS_LIMITS_HISTORY=8M
+is 'without a retention, a full history of a fixed size is no warning' '8388608 0' "$(limit history_bytes) $(cuts)"
 restart
-is 'without a retention, a full history is no warning' '16777216 0' "$(limit history_bytes) $(cuts)"
+is 'the default retention is a day' '86400000 67108864' "$(limit history_ms) $(limit history_bytes)"

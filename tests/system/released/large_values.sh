@@ -10,7 +10,6 @@ earlier=$("$here/../released/build.sh" f92b13d) || exit 1
 export CONSENS_REALM=blue
 secure_cluster 3
 is 'three nodes are ready' 0 $?
-sed -i '/retention/d' "$work/consens.cfg" # 0.7.0 lacks that setting
 leads() { as_root -f -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))" >/dev/null; }
 has_labels() { [ "$(field 0 cluster_level)" = 6 ]; }
 until_true 30 has_labels && until_true 30 leads 0
