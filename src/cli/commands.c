@@ -193,6 +193,7 @@ static const struct cli_command COMMANDS[] = {
       "compare-and-swap. If the key has changed in the meantime, the exit code is 3\n"
       "and the error names the file that holds your text.\n",
      .takes = TAKES_GUARD,
+     .options = cli_edit_options,
      .key_argument = 1,
      .run_client = cli_run_edit},
     {.name = "lock",

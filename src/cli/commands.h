@@ -68,7 +68,7 @@ extern const struct cli_option cli_member_options[], cli_env_options[],
     cli_sync_options[];
 extern const struct cli_option cli_status_options[];
 extern const struct cli_option cli_rollback_options[], cli_undo_options[];
-extern const struct cli_option cli_top_options[];
+extern const struct cli_option cli_edit_options[], cli_top_options[];
 extern const struct cli_option cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],

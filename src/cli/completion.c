@@ -78,7 +78,7 @@ static void print_bash(void)
     print_bash_keys();
     (void)printf(
         "# Offers the lines of stdin for the word $1. Bash quotes $ and ` only if\n"
-        "# a file has that name, and none is named @FILE.\n"
+        "# a file has that name.\n"
         "_consens_quoted() {\n"
         "    local name before=${COMP_LINE-}\n"
         "    before=${before:0:${COMP_POINT-0}}\n"
@@ -92,7 +92,7 @@ static void print_bash(void)
         "    done\n"
         "}\n"
         "_consens() {\n"
-        "    # Bash makes several words of @FILE and --config=FILE; it replaces $2.\n"
+        "    # Bash makes several words of --config=FILE; it replaces $2.\n"
         "    local current=${2-${COMP_WORDS[COMP_CWORD]}} words=\n"
         "    local previous=${COMP_WORDS[COMP_CWORD - 1]}\n"
         "    [ \"$previous\" != = ] || previous=${COMP_WORDS[COMP_CWORD - 2]}\n"
@@ -121,16 +121,13 @@ static void print_bash(void)
         "    esac\n"
         "    case $previous,$current in\n"
         "    txn,-* | import,-*) ;;\n"
-        "    --config,* | --ca,* | --token-file,* | --data,* | check,* | save,* | "
-        "verify,* | restore,* | txn,* | import,*)\n"
+        "    --config,* | --ca,* | --token-file,* | --data,* | --file,* | check,* | "
+        "save,* | verify,* | restore,* | txn,* | import,*)\n"
         "        compopt -o filenames 2>/dev/null\n"
         "        mapfile -t COMPREPLY < <(compgen -f -- \"$current\")\n"
         "        return ;;\n"
         "    --log-level,*) words=\"" LEVELS "\" ;;\n"
         "    --durability,*) words=\"" DURABILITIES "\" ;;\n"
-        "    *,@*)\n"
-        "        _consens_quoted \"$current\" < <(compgen -P @ -f -- \"${current#@}\")\n"
-        "        return ;;\n"
         "    *) [[ \" $words \" != *\" $previous= \"* ]] || return ;;\n"
         "    esac\n"
         "    [ \"${COMP_WORDS[1]}\" != sync ] || compopt -o dirnames 2>/dev/null\n"
@@ -199,13 +196,13 @@ static void print_zsh(void)
         "        _normal\n"
         "        return\n"
         "    fi\n"
-        "    if [[ $PREFIX == (--config=|--ca=|--token-file=|--data=|@)* ]]; then\n"
-        "        compset -P '(--config=|--ca=|--token-file=|--data=|@)'\n"
+        "    if [[ $PREFIX == (--config=|--ca=|--token-file=|--data=|--file=)* ]]; then\n"
+        "        compset -P '(--config=|--ca=|--token-file=|--data=|--file=)'\n"
         "        _files\n"
         "        return\n"
         "    fi\n"
         "    case $previous in\n"
-        "    --config | --ca | --token-file | --data | check | save | "
+        "    --config | --ca | --token-file | --data | --file | check | save | "
         "verify | restore | txn | import)\n"
         "        _files ;;\n"
         "    --log-level) compadd " LEVELS " ;;\n"
@@ -230,6 +227,7 @@ static void print_fish_word(const char *command, const char *word, int bytes)
                   {"--ca=", "-r -F"},
                   {"--token-file=", "-r -F"},
                   {"--data=", "-r -F"},
+                  {"--file=", "-r -F"},
                   {"--log-level=", "-x -a '" LEVELS "'"},
                   {"--durability=", "-x -a '" DURABILITIES "'"}};
     bool has_value = word[bytes - 1] == '=';
@@ -299,11 +297,7 @@ static void print_fish(void)
                  "complete -c consens -F -n '__fish_seen_subcommand_from lock watch sync "
                  "env; and contains -- -- (commandline -opc)'\n"
                  "complete -c consens -F -n '__fish_seen_subcommand_from sync; and "
-                 "test (commandline -opc)[-1] != sync'\n"
-                 "complete -c consens -n '__fish_seen_subcommand_from put; and "
-                 "string match -q \"@*\" -- (commandline -ct)' \\\n"
-                 "    -a '(string replace -r \"^\" @ -- (__fish_complete_path "
-                 "(string sub -s 2 -- (commandline -ct))))'\n");
+                 "test (commandline -opc)[-1] != sync'\n");
 }
 
 int cli_run_completion(int argc, char **argv)

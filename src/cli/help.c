@@ -28,16 +28,12 @@ void cli_print_help(const struct cli_command *command)
     if (command->operation == OP_GET) {
         text_append(&out,
                     "A terminal gets control characters as \\xNN, and a final newline.\n"
-                    "With --json, item_revision is the key's revision, which a\n"
-                    "compare-and-swap needs, and revision is that of the whole store.\n");
-    }
-    if ((remote_takes_of(command) & TAKES_CONDITION) != 0) {
-        text_append(&out,
-                    "--if-revision takes the item_revision of \"consens get --json\", "
-                    "not its revision.\n");
+                    "With --json, revision is the key's, which --if-revision takes, and\n"
+                    "store_revision is that of the whole store.\n");
     }
     if ((remote_takes_of(command) & TAKES_VALUE) != 0) {
-        text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
+        text_append(&out,
+                    "VALUE is a word, or - for stdin. --text or --file replaces it.\n");
     }
     if (command->run_client == cli_run_operation) {
         text_append(&out,

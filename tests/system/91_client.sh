@@ -40,7 +40,7 @@ is 'without a line end' 6 "$("$consens" get mykey | wc -c)"
 "$consens" put small - <"$work/small" >"$work/out"
 "$consens" get small | cmp - "$work/small"
 is 'stdin with a zero byte comes back' 0 $?
-"$consens" put large "@$work/large" >"$work/out"
+"$consens" put large --file "$work/large" >"$work/out"
 "$consens" get large | cmp - "$work/large"
 is 'a file of 1 MiB comes back' 0 $?
 answers 'an empty value' 0 created put empty ''
@@ -56,20 +56,20 @@ answers 'get of nothing is 1' 1 '' get nothing
 like 'with a word' 'not found' "$err"
 answers 'del of nothing is 1' 1 '' del nothing
 echo x >>"$work/large"
-answers 'a value that is too large is 2' 2 '' put large "@$work/large"
+answers 'a value that is too large is 2' 2 '' put large --file "$work/large"
 like 'with the limit' 'too_large: .*1 MiB' "$err"
 answers 'a key that is too long is 2' 2 '' get "$(printf 'k%.0s' {1..1025})"
 answers 'a key that is empty is 2' 2 '' get ''
 answers 'an unknown option is 2' 2 '' get mykey --jsno
 answers 'too few arguments are 2' 2 '' put mykey
-answers 'a file that is not there is 2' 2 '' put mykey @/nonexistent
+answers 'a file that is not there is 2' 2 '' put mykey --file /nonexistent
 answers 'a time-out of no sense is 2' 2 '' get mykey --timeout 5
 answers 'two conditions are 2' 2 '' put mykey v --if-absent --if-exists
 answers 'endpoints of no sense are 2' 2 '' get mykey --endpoints ftp://localhost:1
 answers 'if-absent of what is there is 3' 3 '' put mykey v --if-absent
 answers 'if-exists of what is not there is 3' 3 '' put nothing v --if-exists
 run get mykey --json
-revision=$(member item_revision)
+revision=$(member revision)
 answers 'compare and set' 0 updated put mykey v2 --if-revision "$revision"
 answers 'once only is it that revision' 3 '' put mykey v3 --if-revision "$revision"
 answers 'del with a condition that does not hold is 3' 3 '' del mykey --if-revision "$revision"

@@ -118,12 +118,9 @@ for command in $commands; do
     done
 done
 is 'man page, help, completion and program know the same' '' "$missing"
-is 'bash completes files after @' "@$work/example.c" \
-    "$(bash -c '. "$1"; COMP_WORDS=(consens put k "$2") COMP_CWORD=3; _consens; echo "${COMPREPLY[@]}"' \
-        - "$bash" "@$work/example.")"
-is 'also where bash has parted the word at @' "@$work/example.c" \
-    "$(bash -c '. "$1"; COMP_WORDS=(consens put k @ "${2#@}") COMP_CWORD=4; _consens consens "$2" @
-        echo "${COMPREPLY[@]}"' - "$bash" "@$work/example.")"
+is 'bash completes files after --file' "$work/example.c" \
+    "$(bash -c '. "$1"; COMP_WORDS=(consens put k --file "$2") COMP_CWORD=4; _consens; echo "${COMPREPLY[@]}"' \
+        - "$bash" "$work/example.")"
 is 'nothing is offered for the value of an option' '' \
     "$(bash -c '. "$1"; COMP_WORDS=(consens get --timeout "") COMP_CWORD=3; _consens; echo "${COMPREPLY[@]}"' \
         - "$bash")"
@@ -136,8 +133,8 @@ fish -n "$share/fish/vendor_completions.d/consens.fish"
 is 'fish reads its completion' 0 $?
 like 'fish completes commands' '^get' \
     "$(fish --no-config -c "source $share/fish/vendor_completions.d/consens.fish; complete -C 'consens ge'")"
-is 'and files after @' "@$work/example.c" \
-    "$(fish --no-config -c "source $share/fish/vendor_completions.d/consens.fish; complete -C 'consens put k @$work/example.'")"
+is 'and files after --file' "$work/example.c" \
+    "$(fish --no-config -c "source $share/fish/vendor_completions.d/consens.fish; complete -C 'consens put k --file $work/example.'")"
 
 # ---- uninstall
 touch "$to/lib/pkgconfig/other.pc"

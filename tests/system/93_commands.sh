@@ -159,7 +159,7 @@ is 'edit does not overwrite others' '3 theirs' "$code $("$consens" get e)"
 is '... and the text stays' mine "$(cat "${err##* }")"
 
 # ---- lock
-answers 'a command under a lock' 7 "lock=$(($("$consens" get late --json | sed 's/.*"revision":\([0-9]*\).*/\1/') + 1))" \
+answers 'a command under a lock' 7 "lock=$(($("$consens" get late --json | sed 's/.*"store_revision":\([0-9]*\).*/\1/') + 1))" \
     lock lock -- sh -c 'echo "$CONSENS_FENCE"; exit 7'
 answers 'the lock is free again' 1 '' get lock
 answers 'a command that is not there is 127' 127 '' lock lock -- no-such-command

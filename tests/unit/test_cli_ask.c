@@ -227,12 +227,11 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
         {{"member", "demote", "n1", "--remove"},
          "only keep takes --remove, --promote and --wait"},
         {{"put"}, "the key is missing: consens put KEY VALUE"},
-        {{"put", "k"},
-         "the value is missing; pass a text, - for stdin or @FILE for a file"},
+        {{"put", "k"}, "the value is missing; pass a text, - for stdin or --file FILE"},
         {{"put", "k", "a", "b"},
          "unexpected argument \"b\"; put a value with spaces in quotes"},
         {{"put", "k", "v", "--text", "w"},
-         "unexpected argument \"v\"; --text already sets the value"},
+         "unexpected argument \"v\"; an option already sets the value"},
         {{"del", "a", "b"}, "unexpected argument \"b\"; it takes one key"},
         {{"put", "k", "v", "--fence", "lock"},
          "invalid fencing token \"lock\": expected KEY=TOKEN, such as "
@@ -262,11 +261,10 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
         {{"put", "k", "-12"}, "unknown option \"-12\"" SEE_HELP("put") DASH_VALUE},
         {{"get", "-k"}, "unknown option \"-k\"" SEE_HELP("get") DASH_KEY},
         {{"put", "k", "@home"},
-         "the file \"home\" cannot be read: No such file or directory; to "
-         "store the text \"@home\" literally, use --text"},
-        {{"put", "k", "@."},
-         "the file \".\" cannot be read: Is a directory; to store the text "
-         "\"@.\" literally, use --text"},
+         "a value that begins with \"@\" could be a file or a text: use --file FILE or "
+         "--text WORD"},
+        {{"put", "k", "--file", "."}, ". cannot be read: Is a directory"},
+        {{"put", "k", "--file", "f", "--text", "w"}, "use either --text or --file"},
         {{"get", "k", "--endpoints", "localhost"},
          "invalid endpoint \"localhost\": it must begin with http:// or https:// "
          "for an HTTP port, or with tcp:// for a client port, or be HOST:PORT"},

@@ -209,6 +209,11 @@ static int read_key(struct edit *edit)
 /* Keeps the key's TTL and owner. */
 static int write_key(const struct edit *edit)
 {
+    if (edit->after.bytes == 0 && !edit->remote->allows_empty) {
+        log_message("consens edit: the text is empty, so nothing was written; to store "
+                    "an empty value, add --allow-empty");
+        return CLI_USAGE;
+    }
     consens_request_t *request = consens_request_put(edit->key, strlen(edit->key),
                                                      edit->after.data, edit->after.bytes);
     consens_request_set_condition(request, CONSENS_IF_REVISION, edit->revision);
@@ -231,13 +236,18 @@ static int change(struct edit *edit)
             log_message("consens edit: nothing was changed");
         }
     }
-    if (code == CLI_OK || !is_new) {
+    if (code == CLI_OK || !is_new || (read_code == CLI_OK && edit->after.bytes == 0)) {
         remove_files(edit);
     } else {
         log_message("consens edit: your text is in %s", edit->path);
     }
     return code == CLI_OK ? read_code : code;
 }
+
+const struct cli_option cli_edit_options[] = {{"allow-empty", NULL,
+                                               CLI_FIELD(struct remote, allows_empty),
+                                               "store the text even if it is empty"},
+                                              {0}};
 
 int cli_run_edit(struct remote *remote)
 {

@@ -4,6 +4,7 @@
  */
 #include "base/escape.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/at.h"
@@ -23,25 +24,45 @@
 // The extra byte reveals an oversized value.
 enum { READ_BYTES = CONSENS_VALUE_BYTES_MAX + 1 };
 
-/* "-" is stdin and "@FILE" a file, except after --text. Returns false after printing an error. */
+/* A program that fails before a pipe or a redirection leaves empty input, which is no value. */
+static bool
+read_file(const struct remote *remote, const char *path, struct cs_buffer *out)
+{
+    bool is_stdin = strcmp(path, "-") == 0;
+    const char *name = is_stdin ? "stdin" : path;
+    int error = input_read_file(is_stdin ? NULL : path, READ_BYTES, out);
+    if (error != 0) {
+        log_message("consens %s: %s cannot be read: %s", remote->command, name,
+                    files_strerror(error).text);
+        return false;
+    }
+    if (out->bytes == 0 && !remote->allows_empty) {
+        log_message("consens %s: %s is empty, so nothing was written; to store an empty "
+                    "value, use --text '' or add --allow-empty",
+                    remote->command, name);
+        return false;
+    }
+    return true;
+}
+
+/* Returns false after printing an error. */
 static bool read_value(const struct remote *remote, struct cs_buffer *out)
 {
+    if (remote->file != NULL) {
+        return read_file(remote, remote->file, out);
+    }
     const char *word = remote->text != NULL ? remote->text : remote->arguments.values[1];
-    bool is_file = word[0] == '@';
-    if (remote->text != NULL || (!is_file && strcmp(word, "-") != 0)) {
-        buffer_append(out, word, strlen(word));
-        return true;
+    if (remote->text == NULL && strcmp(word, "-") == 0) {
+        return read_file(remote, word, out);
     }
-    int error = input_read_file(is_file ? word + 1 : NULL, READ_BYTES, out);
-    if (error != 0 && is_file) {
-        log_message("consens %s: the file \"%s\" cannot be read: %s; to store the "
-                    "text \"%s\" literally, use --text",
-                    remote->command, word + 1, files_strerror(error).text, word);
-    } else if (error != 0) {
-        log_message("consens %s: stdin cannot be read: %s", remote->command,
-                    files_strerror(error).text);
+    if (remote->text == NULL && word[0] == '@') {
+        log_message("consens %s: a value that begins with \"@\" could be a file or a "
+                    "text: use --file FILE or --text WORD",
+                    remote->command);
+        return false;
     }
-    return error == 0;
+    text_append(out, word);
+    return true;
 }
 
 /*

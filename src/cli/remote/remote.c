@@ -114,9 +114,18 @@ void remote_print_word(const struct remote *remote, const struct consens_answer 
     (void)puts(answer->word);
 }
 
-static void write_revisions(struct json *json, const struct consens_answer *answer)
+/* A read has the names of HTTP's JSON form. A write's `revision` is the one that it made. */
+static void write_revisions(struct json *json,
+                            const struct remote *remote,
+                            const struct consens_answer *answer)
 {
-    json_put_u64(json, "revision", answer->revision);
+    if (remote->operation == OP_GET) {
+        json_put_u64(json, "revision", answer->item_revision);
+        json_put_u64(json, "created", answer->created_revision);
+        json_put_u64(json, "store_revision", answer->revision);
+    } else {
+        json_put_u64(json, "revision", answer->revision);
+    }
     json_put_u64(json, "item_revision", answer->item_revision);
     json_put_u64(json, "created_revision", answer->created_revision);
     json_put_u64(json, "version", answer->version);
@@ -152,14 +161,16 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     struct cs_buffer line = {0};
     struct json json = json_open_line(&line);
     json_put_text(&json, "code", answer->word);
-    if (remote->arguments.count > 0) {
+    if (remote->operation == OP_ADD && answer->code == CONSENS_CREATED) {
+        json_put_bytes_flat(&json, "key", view_of(answer->value, answer->value_bytes));
+    } else if (remote->arguments.count > 0) {
         json_put_bytes_flat(&json, "key", view_of_text(remote->arguments.values[0]));
     }
     if (answer->value != NULL) {
         json_put_bytes_flat(&json, "value", view_of(answer->value, answer->value_bytes));
     }
     if (answer->code <= CONSENS_PRECONDITION_FAILED) {
-        write_revisions(&json, answer);
+        write_revisions(&json, remote, answer);
     }
     const struct consens_result details = items_details_of(answer);
     items_put_details(&json, &details);

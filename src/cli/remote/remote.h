@@ -65,6 +65,8 @@ struct remote {
     uint32_t operation;  // enum op; 0: the command has none
     struct target_options target;
     const char *text;  // --text: the value
+    const char *file;  // --file: holds the value
+    bool allows_empty; // --allow-empty
     bool is_json;      // --json
     bool is_quiet;     // --quiet
     bool at_most_once; // --at-most-once

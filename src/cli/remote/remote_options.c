@@ -54,6 +54,9 @@ static const struct row ROWS[] = {
     OWN_FLAG("quiet", is_quiet, TAKES_CONDITION, "print nothing on success"),
     OWN_VALUE("text", "WORD", text, TAKES_VALUE,
               "the value, taken literally: -, @home, -1"),
+    OWN_VALUE("file", "FILE", file, TAKES_VALUE, "read the value from FILE"),
+    OWN_FLAG("allow-empty", allows_empty, TAKES_VALUE,
+             "accept an empty file or stdin as the value"),
     OWN_FLAG("at-most-once", at_most_once, TAKES_SESSION,
              "use no session: saves a round trip, but a lost\n"
              "response leaves the outcome unknown"),
@@ -147,8 +150,8 @@ static const char *take_negative(int *argc, char **argv)
 
 static const char *surplus_advice(const struct remote *remote, uint32_t operation)
 {
-    if (remote->text != NULL) {
-        return "; --text already sets the value";
+    if (remote->text != NULL || remote->file != NULL) {
+        return "; an option already sets the value";
     }
     if (op_takes(operation, TAKES_VALUE)) {
         return "; put a value with spaces in quotes";
@@ -185,7 +188,7 @@ static void report_missing(const struct remote *remote, uint32_t operation)
                     op_takes(operation, TAKES_VALUE) ? " VALUE" : "");
     } else {
         log_message("consens %s: the value is missing; pass a text, - for stdin or "
-                    "@FILE for a file",
+                    "--file FILE",
                     remote->command);
     }
 }
@@ -194,7 +197,8 @@ static void report_missing(const struct remote *remote, uint32_t operation)
 static bool check_arguments(const struct remote *remote, uint32_t operation)
 {
     bool has_key = op_takes(operation, TAKES_KEY);
-    int value = op_takes(operation, TAKES_VALUE) && remote->text == NULL;
+    int value =
+        op_takes(operation, TAKES_VALUE) && remote->text == NULL && remote->file == NULL;
     bool may_miss_key = op_takes(operation, TAKES_PREFIX) && !op_is_write(operation);
     int least = (has_key && !may_miss_key) + value;
     int most = has_key + value + op_takes(operation, TAKES_AMOUNT) +
@@ -235,6 +239,10 @@ static bool check_combination(const struct remote *remote)
         log_message("consens %s: use at most one of --if-absent, --if-exists and "
                     "--if-revision",
                     remote->command);
+        return false;
+    }
+    if (remote->text != NULL && remote->file != NULL) {
+        log_message("consens %s: use either --text or --file", remote->command);
         return false;
     }
     if (remote->flags[OPTION_PREV] && remote->flags[OPTION_PREV_ITEM]) {

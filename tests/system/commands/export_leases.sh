@@ -31,7 +31,7 @@ below '... for a request per key' $(($(requests 2) - before)) 1500
 is 'so does the earlier command' '' "$(consens=$earlier at 0 export 2>err | cmp <(sed 's/,"lease_id":"[0-9]*"//' new.json) - 2>&1)"
 is 'ls shows no lease' '' "$(at 0 ls --json | leases -)"
 
-revision=$(at 0 get k/0000 --json | grep -oP '"revision": ?\K\d+')
+revision=$(at 0 get k/0000 --json | grep -oP '"store_revision": ?\K\d+')
 v3 lease/revoke '{"ID": 7}'
 for i in 0 2; do
     is "node $i has the leases of a past revision" '' "$(at $i export --revision "$revision" 2>err | cmp new.json - 2>&1)"

@@ -156,11 +156,11 @@ names=('my file' 'x$(touch ran)' 'y`touch ran`' "z;'\"")
     {
         # shellcheck disable=SC2016
         echo '. ../completion; consens() { echo "${!#}" >>../words; }'
-        printf 'consens put k @%s\t\n' m x y z
+        printf 'consens put k --file %s\t\n' m x y z
         printf 'consens import %s\t\n' m x y z
-        printf 'consens put k %s\t\n' '@my\ f' '"@m'
+        printf 'consens put k --file %s\t\n' 'my\ f' '"m'
         echo exit
     } | TERM=dumb HISTFILE=/dev/null INPUTRC=/dev/null python3 "$here/typist.py" bash --norc -i >../typed
 )
 is 'a name that bash completes stays one word, and is not run' \
-    "$(printf '%s\n' "${names[@]/#/@}" "${names[@]}" '@my file' '@my file')" "$(cat "$work/words")"
+    "$(printf '%s\n' "${names[@]}" "${names[@]}" 'my file' 'my file')" "$(cat "$work/words")"

@@ -70,7 +70,7 @@ gives 0 '3$' with web consens clear web/
 gives 0 '3 keys' with web consens import exported
 gives 0 created consens lock web/lock --token-file <(cat web.token) -- consens put web/inner 1
 head -c 1048576 /dev/zero >large
-gives 0 created with web consens put web/large @large
+gives 0 created with web consens put web/large --file large
 is 'the largest value comes back' "$(cksum <large)" "$(with web consens get web/large | cksum)"
 
 # ---- administration

@@ -76,9 +76,9 @@ is 'a signal ends the command' 143 "$code"
 
 # ---- several pages
 head -c 1000000 /dev/zero >megabyte
-for i in 1 2 3 4 5; do consens put big/m$i @megabyte --quiet; done
+for i in 1 2 3 4 5; do consens put big/m$i --file megabyte --quiet; done
 set_both() { echo "{\"then\":[[\"put\",\"big/a\",\"$1\"],[\"put\",\"big/z\",\"$1\"]]}" >both; }
-lose_history='for i in $(seq 10); do consens put other @megabyte; done'
+lose_history='for i in $(seq 10); do consens put other --file megabyte; done'
 interrupted() { # COMMAND that runs between two pages; prints the exit code and both files
     local port
     read -r port < <(exec /usr/bin/python3 -S "$here/deliver/interrupter.py" $((ports[0] + 20000)) "$1")

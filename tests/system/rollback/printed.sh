@@ -101,7 +101,7 @@ run rollback a/ --from backups --yes
 like '... and no backup of the old one' "^4 .*another cluster's" "$? $(<err)"
 run put a/file good && run snapshot save backups/consens-20200102T100000Z.snapshot
 run put a/file bad && spoiled=$(now) && run snapshot save backups/consens-20200102T110000Z.snapshot
-for i in {1..9}; do run put "q/$i" @large; done
+for i in {1..9}; do run put "q/$i" --file large; done
 run rollback q/ --from backups
 follow
 is 'the confirmation has --force where that is needed' '0 0' "$? $(c ls q/ --count)"

@@ -72,11 +72,11 @@ is 'nor does a clear without keys' 0 "$(on_terminal clear t/it)"
 # ---- the largest keys and values
 head -c $((1536 * 1024)) /dev/urandom >value
 long=l/$(printf %08189d 0)
-{ c put "${long}1" @value && c import <<<'{"key_base64":"bC//AAo=","value":""}' && past=$(now) && wanted=$(contents l/)
-    c clear l/ && c put "${long}2" @value; } >out
+{ c put "${long}1" --file value && c import <<<'{"key_base64":"bC//AAo=","value":""}' && past=$(now) && wanted=$(contents l/)
+    c clear l/ && c put "${long}2" --file value; } >out
 like 'binary and long keys' '2 created, 0 updated, 1 deleted.*exit 0' "$(said rollback l/ --revision "$past" --yes)"
 is '... are back' "$wanted" "$(contents l/)"
-for i in $(seq $((6 + keys / 2000))); do c put "l/$i" @value >out; done
+for i in $(seq $((6 + keys / 2000))); do c put "l/$i" --file value >out; done
 like 'a clear beyond the history says so' 'history no longer has' "$(on_terminal clear l/)"
 like '... and undo names the backup' 'changes_lost.*--from /var/backups/consens --at 2.*exit 4' "$(said undo "$(now)" l/ --yes)"
 

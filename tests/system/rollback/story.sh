@@ -83,7 +83,7 @@ pass_hours() { # FIRST LAST
     local hour
     for hour in $(seq "$1" "$2"); do
         set_clock "$hour" 15
-        for _ in $(seq $((hour > 18 ? ${hourly_writes[$case]} : 1))); do must admin put load/0 @megabyte; done
+        for _ in $(seq $((hour > 18 ? ${hourly_writes[$case]} : 1))); do must admin put load/0 --file megabyte; done
         must back_up
     done
 }

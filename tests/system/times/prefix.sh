@@ -46,7 +46,7 @@ on 0 clear long/ >out
 is '... and so is a revision of several events' $'deleted\t4500 keys' "$(on 0 history --prefix long/ --limit 1 2>err | cut -f3,4)"
 
 head -c 1000000 /dev/zero >value
-for _ in {1..20}; do on 0 put other @value --quiet; done
+for _ in {1..20}; do on 0 put other --file value --quiet; done
 is 'beyond the history, the last writes remain' '5 put 1 key app/\x1b\n|' "$(writes app/ --since "$since")"
 like '... with a warning and the command for a backup' \
     "history begins at .*no deletions.* rollback app/ --from /var/backups/consens --at $since " "$(paste -s err)"
