@@ -58,6 +58,8 @@ enum op_takes { // arguments, and groups of options (options.h)
     TAKES_PAST = 1 << 19,  // revision, at, prefer_revision
     TAKES_LEASE = 1 << 20,
     TAKES_PREVIOUS = 1 << 21, // prev_item
+    TAKES_SCOPE = 1 << 22,    // partial, all: its prefixes must pass prefix.h
+    TAKES_UNDOABLE = 1 << 23,
     CHANGES_KEY = TAKES_KEY | TAKES_CONDITION | TAKES_GUARD | TAKES_WAIT,
     READS_KEY = TAKES_KEY | TAKES_READING | TAKES_REVISION | TAKES_PAST | TAKES_WAIT,
 };
@@ -114,7 +116,7 @@ enum op_target { // of an HTTP request
           "Prints created or updated. Retries never apply the write twice. Without\n"    \
           "--keep it replaces the TTL and the owner.\n"))                                \
     X(DELETE, delete, 2, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                          \
-      CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS | TAKES_PREVIOUS,                        \
+      CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS | TAKES_PREVIOUS | TAKES_UNDOABLE,       \
       RETURNS_STATUS, STATE(EFFECT_DELETES, OWNER_REPLACED, check_nothing, size_given),  \
       HTTP("DELETE", ON_KEY, NULL), LIBRARY(KEY),                                        \
       CLI("del", "KEY", "delete a key", "app/color",                                     \
@@ -142,13 +144,14 @@ enum op_target { // of an HTTP request
           "jobs/ resize",                                                                \
           "Prints the new key: PREFIX, such as jobs/, and a rising 20-digit number.\n")) \
     X(CLEAR, clear, 4, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
-      TAKES_KEY | TAKES_PREFIX | TAKES_GUARD | TAKES_END | TAKES_PREVIOUS,               \
+      TAKES_KEY | TAKES_PREFIX | TAKES_GUARD | TAKES_END | TAKES_PREVIOUS |              \
+      TAKES_SCOPE | TAKES_UNDOABLE,                                                      \
       RETURNS_NUMBER, STATE(EFFECT_CLEARS, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("DELETE", ON_PREFIX, "recurse"), LIBRARY(KEY),                                \
       CLI("clear", "PREFIX", "delete all keys with a prefix", "jobs/",                   \
           "Atomically deletes the keys that begin with PREFIX, and prints their\n"       \
-          "number. The limit is 100,000, including the keys that they own. The\n"        \
-          "prefix \"\" matches all keys.\n"))
+          "number. The limit is 100,000, including the keys that they own. PREFIX\n"     \
+          "must have a name and end in / or :, unless --partial or --all is given.\n"))
 #define CLI_OPS(X) /* all rows with a CLI column */                                      \
     X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, NULL), LIBRARY(KEY),                   \
@@ -167,7 +170,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
 #define USER_OPS(X) /* the key is a user's name; kv/auth/users.h, wire/user.h */         \
     X(TOKEN_ADD, token_add, 20, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                  \
-      TAKES_KEY | TAKES_VALUE | TAKES_SESSION,                                           \
+      TAKES_KEY | TAKES_VALUE | TAKES_SESSION | TAKES_SCOPE,                             \
       RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
     X(TOKEN_RM, token_rm, 21, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                    \
       TAKES_KEY | TAKES_SESSION,                                                         \
@@ -228,7 +231,7 @@ enum op_target { // of an HTTP request
     X(SESSION, session, 3, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(TXN, txn, 16, LEVEL_FIRST, OP_IS_WRITE, NEEDS_BRANCHES,                            \
-      TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT | TAKES_REVISION,                        \
+      TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT | TAKES_REVISION | TAKES_UNDOABLE,       \
       RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)      \
     X(LEADER, leader, 14, LEVEL_PLAIN, OP_IS_ORDER, NEEDS_ADMIN, TAKES_KEY,              \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \

@@ -151,6 +151,15 @@ enum option_form { // in msgpack; in HTTP and on the command line
       HTTP("heartbeat", NO_HEADER, 0), NO_CLI)                                           \
     X(LEASES, "leases", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                      \
       BOOL(wants_leases), NO_HTTP, NO_CLI)                                               \
+    X(PARTIAL, "partial", TAKES_SCOPE, FORM_FLAG, 0, 0,                                  \
+      BOOL(command.op.scope.is_partial), HTTP("partial", NO_HEADER, 0),                  \
+      CLI("partial", NULL, 0, "allow a prefix that does not end in / or :"))             \
+    X(ALL, "all", TAKES_SCOPE, FORM_FLAG, 0, 0,                                          \
+      BOOL(command.op.scope.is_all), HTTP("all", NO_HEADER, 0),                          \
+      CLI("all", NULL, 0, "allow the prefix \"\", which matches all keys, or /"))        \
+    /* The commands set this unless --force is given. */                                 \
+    X(UNDOABLE, "undoable", TAKES_UNDOABLE, FORM_FLAG, 0, 0,                             \
+      BOOL(must_be_undoable), HTTP("undoable", NO_HEADER, 0), NO_CLI)                    \
     X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
 // clang-format on
 

@@ -12,6 +12,7 @@
 
 #include "api/access.h"
 #include "api/ops.h"
+#include "api/prefix.h"
 #include "base/bytes.h"
 #include "base/status.h"
 
@@ -48,6 +49,7 @@ struct listing {          // the options of a list
 
 struct operation {   // fields that its row in ops.h does not take are empty or 0
     uint32_t number; // enum op
+    struct prefix_options scope; // never in the log
     struct cs_view key;
     struct cs_view value;
     uint64_t ttl_ms;      // 0: none
@@ -125,7 +127,8 @@ struct request {
     struct watching watching;
     // It comes from etcd's API: README.md lists the effects.
     bool is_etcd;
-    bool wants_leases; // the items of a list have their leases
+    bool must_be_undoable; // it is refused if the history cannot hold what it deletes
+    bool wants_leases;     // the items of a list have their leases
     // The client takes long keys in responses. Otherwise the port sets the second flag.
     bool wants_long_keys;
     bool needs_short_keys;

@@ -71,7 +71,9 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
     X(CS_NO_LEASE, "no_lease", 409, NO, false,                                      \
       "the lease does not exist, or has expired")                                   \
     X(CS_CHANGE_REFUSED, "change_refused", 409, NO, false,                          \
-      "this change of members could stop the cluster")
+      "this change of members could stop the cluster")                              \
+    X(CS_NOT_UNDOABLE, "not_undoable", 409, NO, false,                              \
+      "the history cannot hold the keys that this would delete")
 // clang-format on
 
 enum cs_status {

@@ -408,6 +408,7 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
      .subcommands = "add ls rm root new ",
+     .takes = TAKES_SCOPE,
      .options = cli_token_options,
      .run_client = cli_run_token},
     {.name = "whoami",

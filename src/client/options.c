@@ -96,6 +96,16 @@ void consens_request_set_must_exist(consens_request_t *request)
     set_number(request, OPTION_MUST_EXIST, 0);
 }
 
+void consens_request_set_partial(consens_request_t *request)
+{
+    set_number(request, OPTION_PARTIAL, 0);
+}
+
+void consens_request_set_all(consens_request_t *request)
+{
+    set_number(request, OPTION_ALL, 0);
+}
+
 void consens_request_set_fence(consens_request_t *request,
                                const void *key,
                                size_t key_bytes,

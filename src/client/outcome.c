@@ -39,6 +39,7 @@ static const enum cs_status STATUSES[] = {
     [CONSENS_NO_KEY] = CS_NO_KEY,
     [CONSENS_NO_LEASE] = CS_NO_LEASE,
     [CONSENS_CHANGE_REFUSED] = CS_CHANGE_REFUSED,
+    [CONSENS_NOT_UNDOABLE] = CS_NOT_UNDOABLE,
 };
 
 enum { CODE_COUNT = sizeof STATUSES / sizeof *STATUSES };

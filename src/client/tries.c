@@ -213,14 +213,15 @@ static bool must_flip_long_keys(const struct consens_future *future,
 
 /*
  * Adapts a refused call to nodes of earlier releases, which reject options that they do not know.
- * The newest option, `leases`, is dropped first. True: repeat the call at once.
+ * `leases` and `undoable` are dropped first. True: repeat the call at once.
  */
 bool tries_amend(struct consens_future *future, enum cs_status status)
 {
     struct client_call *call = &future->call;
-    if (status == CS_MALFORMED && future->request->base.wants_leases &&
-        !call->omits_leases) {
-        call->omits_leases = true;
+    const struct request *request = &future->request->base;
+    if (status == CS_MALFORMED && (request->wants_leases || request->must_be_undoable) &&
+        !call->omits_newer_options) {
+        call->omits_newer_options = true;
         return true;
     }
     bool flips = must_flip_long_keys(future, status);
@@ -243,7 +244,8 @@ void tries_describe(const struct tries *tries,
     wire->watching = call->position;
     wire->past.preferred = call->omits_preference ? 0 : wire->past.preferred;
     wire->has_unless_revision &= !call->omits_unless_revision;
-    wire->wants_leases &= !call->omits_leases;
+    wire->wants_leases &= !call->omits_newer_options;
+    wire->must_be_undoable &= !call->omits_newer_options;
     wire->wants_long_keys = sends_long_keys(future);
     if (request_needs_once(future->request)) {
         struct slot_key *once = &out_message->once;

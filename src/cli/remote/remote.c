@@ -53,6 +53,7 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_NO_NUMBER:
     case CONSENS_TOO_MANY:
     case CONSENS_CHANGE_REFUSED:
+    case CONSENS_NOT_UNDOABLE:
         return CLI_CONFLICT;
     case CONSENS_MALFORMED:
     case CONSENS_TOO_LARGE:
@@ -93,6 +94,9 @@ static void print_error(const struct remote *remote, const struct consens_answer
     char hint[SHOWN_BYTES] = "";
     if (answer->code == CONSENS_NOT_FOUND && remote->arguments.count > 0) {
         explain_slash(remote->arguments.values[0], hint, sizeof hint);
+    }
+    if (answer->code == CONSENS_NOT_UNDOABLE) {
+        (void)snprintf(hint, sizeof hint, "; to delete them for good, add --force");
     }
     struct sources given = {0};
     sources_read(&remote->target, &given);
@@ -288,6 +292,9 @@ int remote_run(const struct remote *remote,
 {
     consens_client_t *client = NULL;
     consens_future_t *future = NULL;
+    if (op_takes(request_op(request), TAKES_UNDOABLE) && !remote->is_forced) {
+        request_set_option(request, OPTION_UNDOABLE, (struct option_value){0});
+    }
     int code = remote_call(remote, request, &client, &future);
     if (code != CLI_OK) {
         return code;

@@ -70,6 +70,7 @@ struct remote {
     bool is_json;      // --json
     bool is_quiet;     // --quiet
     bool at_most_once; // --at-most-once
+    bool is_forced;    // --force
     // The options of api/options.h with an argument (NULL: not given), and those without.
     const char *values[OPTION_COUNT];
     bool flags[OPTION_COUNT];
@@ -104,6 +105,11 @@ size_t remote_list_options(const struct cli_command *command,
                            struct cli_option out[OPTIONS_MAX + 1]);
 /* Sets the options that apply to the request. False: one is invalid, and an error was printed. */
 bool remote_set_options(const struct remote *remote, consens_request_t *request);
+/*
+ * Applies api/prefix.h, with --end, --partial and --all, to a prefix that no node checks. False: it
+ * is refused, and an error was printed.
+ */
+bool remote_check_prefix(const struct remote *remote, const char *prefix);
 /* Keeps *number if the option is not given. False: it is invalid, and an error was printed. */
 bool remote_read_number(const struct remote *remote,
                         enum option_id id,

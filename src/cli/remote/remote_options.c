@@ -60,6 +60,9 @@ static const struct row ROWS[] = {
     OWN_FLAG("at-most-once", at_most_once, TAKES_SESSION,
              "use no session: saves a round trip, but a lost\n"
              "response leaves the outcome unknown"),
+    OWN_FLAG("force", is_forced, TAKES_UNDOABLE,
+             "delete even if the history cannot hold the keys, so\n"
+             "that only a backup can bring them back"),
 #define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
     {COLUMN_##cli, OPTION_##NAME, 0},
     REQUEST_OPTIONS(X)
@@ -229,6 +232,19 @@ bool remote_check_lock_arguments(const struct remote *remote)
         return true;
     }
     return false;
+}
+
+bool remote_check_prefix(const struct remote *remote, const char *prefix)
+{
+    const char *reason =
+        prefix_find_refusal((struct key_range){view_of_text(prefix),
+                                               view_of_text(remote->values[OPTION_END])},
+                            (struct prefix_options){remote->flags[OPTION_PARTIAL],
+                                                    remote->flags[OPTION_ALL]});
+    if (reason != NULL) {
+        log_message("consens %s: %s", remote->command, reason);
+    }
+    return reason == NULL;
 }
 
 static bool check_combination(const struct remote *remote)

@@ -38,7 +38,8 @@ static const bool IS_OFFERED[OPTION_COUNT] = {
     [OPTION_OWNED_BY] = true,     [OPTION_REVISION] = true,
     [OPTION_PREV_ITEM] = true,    [OPTION_PREFER_REVISION] = true,
     [OPTION_KEEP_VALUE] = true,   [OPTION_MUST_EXIST] = true,
-    [OPTION_AT] = true,
+    [OPTION_AT] = true,           [OPTION_PARTIAL] = true,
+    [OPTION_ALL] = true,          [OPTION_UNDOABLE] = true,
 };
 
 struct parser {
@@ -240,8 +241,7 @@ static bool complete_lock(const struct parser *parser)
 static bool complete(const struct parser *parser)
 {
     struct operation *operation = &parser->request->command.op;
-    if (operation->number != OP_LIST && parser->key.bytes == 0) {
-        // An empty variable must not delete all keys.
+    if (!op_takes(operation->number, TAKES_PREFIX) && parser->key.bytes == 0) {
         return refuse(parser->refusal, CS_MALFORMED, "the field %s is missing or empty",
                       name_of(parser->route, FIELD_KEY));
     }

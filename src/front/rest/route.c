@@ -6,6 +6,7 @@
 
 #define KEY_METHODS    "GET, HEAD, PUT, POST, DELETE, OPTIONS"
 #define PREFIX_METHODS "GET, HEAD, POST, DELETE, OPTIONS"
+#define ROOT_METHODS   "GET, HEAD, DELETE, OPTIONS"
 #define SERVER_METHODS "GET, HEAD, OPTIONS"
 #define POST_METHODS   "POST, OPTIONS"
 #define TOKEN_METHODS  "PUT, POST, DELETE, OPTIONS"
@@ -252,7 +253,7 @@ static bool find_path(struct cs_view path, struct route *route, struct refusal *
     route->kind = ROUTE_KEY;
     if (!is_any_key && path.data[path.bytes - 1] == '/') {
         route->kind = ROUTE_PREFIX;
-        route->allow = path.bytes == 1 ? SERVER_METHODS : PREFIX_METHODS;
+        route->allow = path.bytes == 1 ? ROOT_METHODS : PREFIX_METHODS;
     }
     if (!decode_key(after(path, is_any_key ? KEY_PREFIX : "/"), route, refusal)) {
         return false;
@@ -303,17 +304,12 @@ static bool refuse_operation(const struct route *route,
                       "a path that ends in '/' is a key prefix (a key that "
                       "ends in '/' is reached through /-/kv/)");
     }
-    if (route->key_bytes > 0 && view_is_text(method, "DELETE")) {
+    if (view_is_text(method, "DELETE")) {
         refusal->allow = NULL;
         return refuse(
             refusal, CS_MALFORMED,
             "this path is a key prefix: add ?recurse to delete all keys with it (a key "
             "that ends in '/' is reached through /-/kv/)");
-    }
-    if (route->kind == ROUTE_PREFIX && view_is_text(method, "DELETE")) {
-        return refuse(refusal, CS_METHOD,
-                      "DELETE is not allowed on /, even with prefix or end: use "
-                      "consens clear, or a clear in POST /-/txn");
     }
     return refuse_method(route, method, refusal);
 }
@@ -366,9 +362,7 @@ static bool choose_operation(struct cs_view method,
 {
     bool is_prefix = route->kind == ROUTE_PREFIX;
     route->operation = find_operation(is_prefix ? ON_PREFIX : ON_KEY, method, query);
-    // An empty shell variable must not delete all keys: `curl -XDELETE "$node/$empty?recurse"`.
-    bool is_all = is_prefix && route->key_bytes == 0;
-    if (route->operation == 0 || (is_all && op_is_write(route->operation))) {
+    if (route->operation == 0 || (route->operation == OP_ADD && route->key_bytes == 0)) {
         return refuse_operation(route, method, refusal);
     }
     return check_suffix(route, refusal);

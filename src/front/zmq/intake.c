@@ -18,6 +18,7 @@
 #include "wire/bundle.h"
 #include "wire/caller.h"
 #include "wire/password.h"
+#include "wire/user.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +57,39 @@ static struct router_refusal refuse_value(struct router *router, size_t value_by
                    (unsigned long long)(is_round ? limit / MEBIBYTE : limit),
                    is_round ? "MiB" : "bytes");
     return (struct router_refusal){CS_TOO_LARGE, router->error, limit, value_bytes};
+}
+
+/* The error message if a prefix that the operation deletes or grants is not allowed; else NULL. */
+static const char *find_bad_prefix(const struct operation *operation)
+{
+    if (!op_takes(operation->number, TAKES_SCOPE)) {
+        return NULL;
+    }
+    if (operation->number != OP_TOKEN_ADD) {
+        return prefix_find_refusal((struct key_range){operation->key, operation->end},
+                                   operation->scope);
+    }
+    struct user user;
+    struct error ignored; // the decoder has checked the user
+    const char *reason = NULL;
+    (void)user_unpack(operation->key, operation->value, &user, &ignored);
+    for (uint32_t i = 0; i < user.grant_count && reason == NULL; i++) {
+        reason = prefix_find_refusal((struct key_range){.key = user.grants[i].prefix},
+                                     operation->scope);
+    }
+    return reason;
+}
+
+static struct router_refusal check_prefixes(const struct request *request,
+                                            const struct operation *operations,
+                                            uint32_t count)
+{
+    const char *reason = NULL;
+    for (uint32_t i = 0; i < count && reason == NULL && !request->is_etcd; i++) {
+        reason = find_bad_prefix(&operations[i]);
+    }
+    return (struct router_refusal){.status = reason != NULL ? CS_MALFORMED : CS_OK,
+                                   .reason = reason};
 }
 
 static struct router_refusal find_refusal(struct router *router,
@@ -124,9 +158,13 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     }
     request->is_lock_txn = txn_takes_lock(&branches);
     part->is_read_txn = is_read;
-    struct router_refusal too_long = long_keys_check_txn(router, &branches, request);
-    if (too_long.status != CS_OK) {
-        return too_long;
+    struct router_refusal refusal = long_keys_check_txn(router, &branches, request);
+    if (refusal.status == CS_OK) {
+        refusal =
+            check_prefixes(request, branches.operations, branches.total.operation_count);
+    }
+    if (refusal.status != CS_OK) {
+        return refusal;
     }
     size_t value_bytes = find_largest(&branches);
     if (value_bytes > router->settings.value_bytes_max) {
@@ -224,8 +262,9 @@ static void submit(struct router *router,
         clients_note_link(&router->clients, call->client);
     }
     struct router_refusal refusal = find_refusal(router, call->client, command);
-    if (refusal.status == CS_OK && command->op.number == OP_TXN) {
-        refusal = convert_txn(router, request, part);
+    if (refusal.status == CS_OK) {
+        refusal = command->op.number == OP_TXN ? convert_txn(router, request, part)
+                                               : check_prefixes(request, &command->op, 1);
     }
     long_keys_note(router, request, part);
     request->caller = router->caller;
