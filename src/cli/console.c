@@ -10,7 +10,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { PROGRESS_EVERY_MS = 200 };
+enum { PROGRESS_EVERY_MS = 200, SHOWN_KEY_BYTES = 120 };
 
 static bool is_progress_shown;
 static uint64_t progress_due_ms;
@@ -46,6 +46,39 @@ int console_fail(const char *command, int code, const struct error *error)
 void console_sanitize(char *text)
 {
     escape_mask(text, strlen(text));
+}
+
+struct shown_key console_show_key(struct cs_view key)
+{
+    struct shown_key shown;
+    struct cs_buffer escaped = {0};
+    const bool is_cut = key.bytes > SHOWN_KEY_BYTES;
+    escape_append(&escaped, view_of(key.data, is_cut ? SHOWN_KEY_BYTES : key.bytes));
+    buffer_append(&escaped, "", 1);
+    (void)snprintf(shown.text, sizeof shown.text, "%.250s%s", (const char *)escaped.data,
+                   is_cut ? "..." : "");
+    buffer_fini(&escaped);
+    return shown;
+}
+
+/* Many readers also end a line at a carriage return, and shells drop or stop at a zero byte. */
+bool console_check_name(const char *command,
+                        struct cs_view name,
+                        char end,
+                        const char *advice)
+{
+    for (size_t i = 0; i < name.bytes; i++) {
+        const uint8_t byte = name.data[i];
+        if (byte == '\0' || (end == '\n' && (byte == '\n' || byte == '\r'))) {
+            console_clear_progress();
+            log_message("consens %s: the key \"%s\" contains a %s, so a program would "
+                        "read it as two keys; %s",
+                        command, console_show_key(name).text,
+                        byte == '\0' ? "zero byte" : "line break", advice);
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Tells a person, once, why the command seems to hang. The stderr of a script stays unchanged. */

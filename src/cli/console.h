@@ -24,6 +24,21 @@ int console_fail(const char *command, int code, const struct error *error);
 /* Masks control characters, so that text from a node cannot send commands to the terminal. */
 void console_sanitize(char *text);
 
+struct shown_key {
+    char text[256];
+};
+
+/* The key for a message: with the escapes of printf %b, and cut if it is long. */
+struct shown_key console_show_key(struct cs_view key);
+/*
+ * Call it before printing a key unescaped, followed by `end`: a newline or a zero byte. False: a
+ * program would read the key as two, and an error was printed, which ends with `advice`.
+ */
+bool console_check_name(const char *command,
+                        struct cs_view name,
+                        char end,
+                        const char *advice);
+
 /* Prints "consens COMMAND: waiting TEXT" if stderr is a terminal, and only once in a process. */
 void console_say_waiting(const char *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -53,6 +53,12 @@ struct rollback_options { // also of `undo`
     const char *resume;
 };
 
+struct import_options {      // each accepts one kind of loss
+    struct cli_list dropped; // names of fields
+    bool allows_partial;
+    bool has_empty_values;
+};
+
 struct tls_options { // for a client URL of etcd's API (etcd_url.h)
     const char *authority;
     const char *certificate;
@@ -81,11 +87,13 @@ struct remote {
     struct keep_options keep;
     struct delivery_options delivery;
     struct rollback_options rollback;
+    struct import_options import;
     struct tls_options tls;
     const char *duration; // brake --for
     const char *node;     // status --node
     bool shows_all;       // status --all, ls -l
     bool shows_sizes;     // ls --sizes
+    bool ends_with_zero;  // ls -0
     bool is_prefix;       // history --prefix
     const char *since;    // history --since
     bool keeps_leases;    // import --keep-leases
