@@ -4,6 +4,7 @@
  */
 #include "base/clock.h"
 #include "base/escape.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/console.h"
@@ -30,21 +31,19 @@ const struct cli_option cli_history_options[] = {
     {0},
 };
 
+/* `read` has the value of a put. */
 static void print_change(struct history_walk *walk,
-                         struct key_change change,
+                         struct prefix_write write,
                          const struct consens_answer *read)
 {
-    const bool is_put = change.reason == REASON_WRITTEN;
-    const uint64_t time_s =
-        is_put && read->time_s != 0
-            ? read->time_s
-            : walk_find_time(walk, is_put ? read->revision : change.revision);
-    const struct prefix_write write = {change.revision, time_s,
-                                       .event = items_name_event(change.reason)};
+    const bool is_put = read->code == CONSENS_OK;
+    write.time_s = is_put && read->time_s != 0
+                       ? read->time_s
+                       : walk_find_time(walk, is_put ? read->revision : write.revision);
     const struct cs_view value = view_of(read->value, read->value_bytes);
     struct cs_buffer *line = &walk->table.rows;
     struct json json = walk_begin_line(walk, &write);
-    walk->since_s = time_s != 0 ? time_s : walk->since_s;
+    walk->since_s = write.time_s != 0 ? write.time_s : walk->since_s;
     if (walk->remote->is_json) {
         if (is_put) {
             json_put_bytes_flat(&json, "value", value);
@@ -62,24 +61,39 @@ static void print_change(struct history_walk *walk,
     }
 }
 
+/* Finds the last change up to the cursor, which a read does not show. CLI_NOT_FOUND: none. */
+static int find_change(struct history_walk *walk, struct prefix_write *out)
+{
+    const bool may_have_more =
+        walk->oldest == 0 || (walk->write_count > walk->limit &&
+                              walk->writes[walk->limit].revision > walk->cursor);
+    const int code = may_have_more ? walk_collect(walk) : CLI_OK;
+    for (size_t i = 0; i < walk->write_count && code == CLI_OK; i++) {
+        if (walk->writes[i].revision <= walk->cursor) {
+            *out = walk->writes[i];
+            return CLI_OK;
+        }
+    }
+    return code != CLI_OK ? code : CLI_NOT_FOUND;
+}
+
 /* Prints the last change up to the read's revision. CLI_NOT_FOUND: the history has none. */
 static int step(struct history_walk *walk, const struct consens_answer *read)
 {
-    struct key_change change = {read->item_revision, REASON_WRITTEN};
+    struct prefix_write change = {read->item_revision,
+                                  .event = items_name_event(REASON_WRITTEN)};
+    int code = CLI_OK;
     walk->cursor = read->revision;
     if (read->code == CONSENS_CHANGES_LOST) {
         walk->oldest = read->oldest_revision;
-        return CLI_NOT_FOUND;
-    }
-    if (read->code == CONSENS_NOT_FOUND) {
-        int code = walk->oldest == 0 ? walk_collect(walk) : CLI_OK;
-        if (code != CLI_OK || walk->deletions.bytes == 0) {
-            return code != CLI_OK ? code : CLI_NOT_FOUND;
-        }
-        walk->deletions.bytes -= sizeof change;
-        memcpy(&change, walk->deletions.data + walk->deletions.bytes, sizeof change);
+        code = CLI_NOT_FOUND;
+    } else if (read->code == CONSENS_NOT_FOUND) {
+        code = find_change(walk, &change);
     } else if (read->code != CONSENS_OK) {
-        return remote_check(walk->remote, read);
+        code = remote_check(walk->remote, read);
+    }
+    if (code != CLI_OK) {
+        return code;
     }
     print_change(walk, change, read);
     walk->cursor = change.revision - 1;
@@ -96,7 +110,7 @@ static bool is_prefix(const struct history_walk *walk)
 }
 
 /* Prints the newest change first, and says so if the node's history ends before the key's does. */
-static int print_changes(struct history_walk *walk)
+static int print_changes(struct history_walk *walk, uint64_t limit)
 {
     uint64_t count = 0;
     int code = CLI_OK;
@@ -104,7 +118,7 @@ static int print_changes(struct history_walk *walk)
         consens_future_t *future = walk_read_key(walk, OP_GET, walk->cursor);
         code = step(walk, consens_future_get(future));
         consens_future_destroy(&future);
-    } while (code == CLI_OK && ++count < walk->limit && walk->cursor > 0);
+    } while (code == CLI_OK && ++count < limit && walk->cursor > 0);
     table_print(&walk->table);
     code = code != CLI_IO_ERROR ? console_flush(code) : code;
     if (code == CLI_NOT_FOUND && walk->oldest > 1) {
@@ -150,9 +164,10 @@ int cli_run_history(struct remote *remote)
         !remote_read_timeout(remote, &timeout_ms)) {
         return CLI_USAGE;
     }
-    struct history_walk walk = {.remote = remote,
-                                .key = view_of_text(remote->arguments.values[0]),
-                                .limit = limit};
+    struct history_walk walk = {
+        .remote = remote,
+        .key = view_of_text(remote->arguments.values[0]),
+        .limit = remote->is_prefix ? limit : smaller(limit, WRITES_DEFAULT)};
     if (!remote->is_json) {
         walk.table = table_of(remote->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\tKEYS"
                                                 : "REVISION\tTIME\tAGE\tEVENT\tVALUE");
@@ -165,9 +180,9 @@ int cli_run_history(struct remote *remote)
     int code = canvass_open(remote, &walk.canvass);
     code = code == CLI_OK ? walk_choose_node(&walk, remote) : code;
     if (code == CLI_OK) {
-        code = remote->is_prefix ? history_print_prefix(&walk) : print_changes(&walk);
+        code =
+            remote->is_prefix ? history_print_prefix(&walk) : print_changes(&walk, limit);
     }
-    canvass_close(&walk.canvass);
-    buffer_fini(&walk.deletions);
+    walk_close(&walk);
     return code;
 }

@@ -192,15 +192,11 @@ static int print_writes(struct history_walk *walk)
 
 int history_print_prefix(struct history_walk *walk)
 {
-    struct cs_buffer memory = {0};
-    walk->writes =
-        (void *)buffer_extend(&memory, (walk->limit + 1) * sizeof *walk->writes);
     int code = walk->since_s != 0 ? find_start(walk) : CLI_OK;
     code = code == CLI_OK ? walk_collect(walk) : code;
-    code =
-        code == CLI_OK && walk->oldest > walk->start ? collect_last_writes(walk) : code;
-    code = code == CLI_OK ? print_writes(walk) : code;
-    walk_drop_writes(walk, 0);
-    buffer_fini(&memory);
-    return code;
+    if (code == CLI_OK && walk->oldest > walk->start &&
+        walk->write_count <= walk->limit) {
+        code = collect_last_writes(walk);
+    }
+    return code == CLI_OK ? print_writes(walk) : code;
 }

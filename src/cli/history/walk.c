@@ -1,6 +1,7 @@
 /* walk.c - only a watch tells when a missing key was deleted, or what was written to a prefix. */
 #include "cli/history/walk.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "base/log.h"
@@ -10,7 +11,9 @@
 #include "cli/terminal/terminal.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { DAY_S = 24 * 60 * 60 };
 
@@ -90,7 +93,24 @@ int walk_choose_node(struct history_walk *walk, struct remote *remote)
     return code;
 }
 
-/* ---- the replay ---- */
+void walk_close(struct history_walk *walk)
+{
+    walk_drop_writes(walk, 0);
+    free(walk->writes);
+    canvass_close(&walk->canvass);
+}
+
+/* ---- the search ---- */
+
+struct window {                // the revisions after `low`, up to `high`
+    struct history_walk *walk; // the watch's thread owns its writes during a replay
+    uint64_t low;
+    uint64_t high;
+    uint64_t
+        spare_count; // the replay is given up after so many more revisions with writes
+    atomic_uint_fast64_t event_count;
+    atomic_bool is_over;
+};
 
 void walk_drop_writes(struct history_walk *walk, size_t kept_count)
 {
@@ -107,8 +127,13 @@ void walk_add_key(struct history_walk *walk,
 {
     const char *event = items_name_event((enum change_reason)item->reason);
     size_t at = 0;
-    while (at < walk->write_count && walk->writes[at].revision > revision) {
-        at++;
+    for (size_t end = walk->write_count; at < end;) {
+        const size_t middle = at + (end - at) / 2;
+        if (walk->writes[middle].revision > revision) {
+            at = middle + 1;
+        } else {
+            end = middle;
+        }
     }
     if (at > walk->limit || revision > walk->cursor) {
         return;
@@ -127,49 +152,49 @@ void walk_add_key(struct history_walk *walk,
 
 static void take_event(const struct consens_event *event, void *context)
 {
-    struct history_walk *walk = context;
-    if (event->kind == CONSENS_EVENT_END || atomic_load(&walk->is_replayed)) {
+    struct window *window = context;
+    if (event->kind == CONSENS_EVENT_END || atomic_load(&window->is_over)) {
         return;
     }
-    if (walk->writes != NULL) {
-        for (uint32_t i = 0; i < event->item_count; i++) {
-            walk_add_key(walk, event->items[i],
-                         event->revision +
-                             ((const struct client_event *)event)->has_more);
-        }
-    } else if (event->item_count > 0 && event->revision <= walk->cursor) {
-        const struct key_change change = {event->revision,
-                                          (enum change_reason)event->items[0]->reason};
-        buffer_append(&walk->deletions, &change,
-                      change.reason != REASON_WRITTEN ? sizeof change : 0);
+    const bool has_more = ((const struct client_event *)event)->has_more;
+    const uint64_t revision = event->revision + has_more;
+    for (uint32_t i = 0; i < event->item_count && revision <= window->high; i++) {
+        walk_add_key(window->walk, event->items[i], revision);
     }
-    atomic_store(&walk->is_replayed, event->revision >= walk->cursor);
+    const bool is_complete = event->revision >= window->high;
+    window->spare_count -= event->item_count > 0 && !has_more && !is_complete;
+    (void)atomic_fetch_add(&window->event_count, 1);
+    atomic_store(&window->is_over, is_complete || window->spare_count == 0);
 }
 
 /*
- * Collects the changes from walk->oldest to the cursor, by a watch that starts in the past.
- * CLI_CONTINUE: the node has dropped that start from its history meanwhile.
+ * Adds the window's writes, by a watch that starts in the past. CLI_CONTINUE: the node has dropped
+ * that start from its history meanwhile.
  */
-static int replay(struct history_walk *walk)
+static int replay(struct window *window)
 {
+    const struct history_walk *walk = window->walk;
     consens_request_t *request = walk_request_key(walk, OP_WATCH, 0);
-    if (walk->writes == NULL) {
+    if (!walk->remote->is_prefix) {
         consens_request_set_exact(request);
     }
     consens_request_set_every(request);
     consens_request_set_keys_only(request);
-    consens_request_set_since(request, walk->oldest);
-    const uint64_t until_ms = clock_now_ms() + request->base.timeout_ms;
+    consens_request_set_since(request, window->low);
     consens_future_t *future =
-        consens_watch(walk->canvass.client, request, take_event, walk);
+        consens_watch(walk->canvass.client, request, take_event, window);
+    uint64_t until_ms = clock_now_ms() + request->base.timeout_ms;
     int code = CLI_OK;
-    while (code == CLI_OK && !atomic_load(&walk->is_replayed)) {
+    while (code == CLI_OK && !atomic_load(&window->is_over)) {
         if (consens_future_wait(future, 1)) {
             const struct consens_answer *end = consens_future_get(future);
             code = end->code == CONSENS_CHANGES_LOST ? CLI_CONTINUE
                                                      : remote_check(walk->remote, end);
+        } else if (atomic_exchange(&window->event_count, 0) > 0) {
+            until_ms = clock_now_ms() + request->base.timeout_ms;
         } else if (clock_now_ms() >= until_ms) {
-            log_message("consens history: the search timed out; raise --timeout");
+            log_message("consens %s: the search timed out; raise --timeout",
+                        walk->remote->command);
             code = CLI_TIMED_OUT;
         }
     }
@@ -178,15 +203,47 @@ static int replay(struct history_walk *walk)
     return code;
 }
 
+/*
+ * A watch runs only forward, so the search replays windows from the cursor backward. They grow
+ * while they lack writes. A window with many more writes than needed is given up, and halved.
+ *
+ * A busy node drops its oldest changes meanwhile. So the retries leave out 1/64, 1/16, 1/4 and
+ * finally all of the remaining revisions.
+ */
 int walk_collect(struct history_walk *walk)
 {
-    int code = CLI_CONTINUE;
-    for (uint64_t share = 0; code == CLI_CONTINUE; share = larger(1, share * 4)) {
-        const uint64_t oldest = smaller(find_oldest(walk), walk->cursor);
-        walk->oldest = larger(oldest + (walk->cursor - oldest) * share / 64, walk->start);
-        walk->deletions.bytes = 0; // those of a failed attempt
-        walk_drop_writes(walk, 0);
-        code = walk->oldest < walk->cursor ? replay(walk) : CLI_OK;
+    const uint64_t writes_max = walk->limit + 1;
+    uint64_t high = walk->cursor;
+    uint64_t span = writes_max;
+    uint64_t crowded = 0; // the low end of the last window that was given up
+    uint64_t share = 1;
+    int code = CLI_OK;
+    walk_drop_writes(walk, 0);
+    walk->writes = walk->writes != NULL ? walk->writes
+                                        : alloc_zeroed(writes_max, sizeof *walk->writes);
+    walk->oldest = larger(smaller(find_oldest(walk), high), walk->start);
+    while (code == CLI_OK && high > walk->oldest && walk->write_count < writes_max) {
+        const size_t known_count = walk->write_count;
+        span = crowded == 0 ? span : larger(minus(high, crowded) / 2, writes_max);
+        struct window window = {.walk = walk,
+                                .low = larger(minus(high, span), walk->oldest),
+                                .high = high,
+                                .spare_count = writes_max + 1};
+        code = replay(&window);
+        if (code == CLI_CONTINUE) {
+            const uint64_t oldest = smaller(find_oldest(walk), high);
+            walk->oldest =
+                larger(walk->oldest, oldest + (high - oldest) * smaller(share, 64) / 64);
+            share *= share < 64 ? 4 : 1;
+            walk_drop_writes(walk, known_count);
+            code = CLI_OK;
+        } else if (window.spare_count == 0) {
+            crowded = window.low;
+            walk_drop_writes(walk, known_count);
+        } else {
+            high = window.low;
+            span = smaller(span, UINT64_MAX / 4) * 4;
+        }
     }
     return code;
 }

@@ -13,14 +13,7 @@
 #include "cli/terminal/table.h"
 #include "client/request.h"
 
-#include <stdatomic.h>
-
 enum { KEYS_SHOWN = 3 }; // of one write
-
-struct key_change {
-    uint64_t revision;
-    enum change_reason reason;
-};
 
 struct prefix_write { // the changes of one revision within the prefix
     uint64_t revision;
@@ -34,16 +27,12 @@ struct history_walk {
     const struct remote *remote;
     struct canvass canvass;
     struct cs_view key;
-    uint64_t cursor; // the revision to read next; 0: the current one
-    uint64_t oldest; // at which the walk ends; 0: not known yet
-    // Of struct key_change, oldest first. The node's history bounds their number.
-    struct cs_buffer deletions;
-    // Until then, the watch's thread owns `deletions` and `writes`.
-    atomic_bool is_replayed;
-    uint64_t limit;
+    uint64_t cursor;  // the revision to read next; 0: the current one
+    uint64_t oldest;  // at which the walk ends; 0: not known yet
+    uint64_t limit;   // of `writes`
     uint64_t since_s; // --since; for a key, the earliest time that was printed
     uint64_t start;   // the revision at --since; 0: no node has it
-    // Newest first; NULL without --prefix. One write beyond the limit shows that there are more.
+    // Newest first. One write beyond the limit shows that there are more.
     struct prefix_write *writes;
     size_t write_count;
     struct table table; // the lines that are not printed yet
@@ -63,14 +52,15 @@ walk_read_key(const struct history_walk *walk, uint32_t operation, uint64_t revi
 uint64_t walk_find_time(struct history_walk *walk, uint64_t revision);
 /* Sets the cursor, and moves to the node with the longest history, which a crash shortens. */
 int walk_choose_node(struct history_walk *walk, struct remote *remote);
+void walk_close(struct history_walk *walk);
 void walk_drop_writes(struct history_walk *walk, size_t kept_count);
 /* Adds a changed key to the write of its revision, unless that is too old for the limit. */
 void walk_add_key(struct history_walk *walk,
                   const struct consens_item *item,
                   uint64_t revision);
 /*
- * Finds the changes back to --since, or as far as the history reaches. A busy node drops its oldest
- * ones meanwhile, so the retries skip 1/64, 1/16, 1/4 and finally all of the range.
+ * Replaces `writes` by the latest ones up to the cursor, back to --since or as far as the history
+ * reaches. The cost depends on the limit, not on the number of writes in the history.
  */
 int walk_collect(struct history_walk *walk);
 /* Adds the columns that both forms of the command have to the table. */
