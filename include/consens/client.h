@@ -687,17 +687,19 @@ CONSENS_API consens_request_t *consens_request_watch(const void *prefix,
 CONSENS_API void consens_request_set_since(consens_request_t *request, uint64_t revision);
 /* Watches one key instead of a prefix. */
 CONSENS_API void consens_request_set_exact(consens_request_t *request);
-/* Requires every change: if they are no longer all available, the watch ends with
- * CONSENS_CHANGES_LOST instead of skipping some. For large revisions see CONSENS_EVENT_CHANGES. */
+/* A watch delivers every change that the node retains. If it needs older ones, it gets a SKIPPED.
+ * With this option it ends with CONSENS_CHANGES_LOST instead. */
 CONSENS_API void consens_request_set_every(consens_request_t *request);
+/* A watch that resumes or falls behind gets a SKIPPED even if the node retains the changes. This
+ * suits a cache. It needs nodes of release 0.11.0, and has no effect with the option above. */
+CONSENS_API void consens_request_set_latest(consens_request_t *request);
 
 enum consens_event_kind { // the values are stable; ignore unknown kinds
-    /* `items` holds all changes of one revision, except after SKIPPED or RESET. With
-     * consens_request_set_every(), a revision of more than 4 MiB is split into several events, and
-     * all but the last have an earlier `revision`. */
+    /* `items` holds all changes of one revision, except after SKIPPED or RESET. A revision of more
+     * than 4 MiB is split into several events, and all but the last have an earlier `revision`. */
     CONSENS_EVENT_CHANGES = 1,
-    /* The watch fell behind. Until the next SYNC, each changed key is delivered in its latest
-     * state, in key order. */
+    /* Some changes are left out. By the next SYNC, each changed key is delivered in its latest
+     * state, but not necessarily in the order of revisions. */
     CONSENS_EVENT_SKIPPED = 2,
     /* Like SKIPPED; in addition, any key that is not delivered by then does not exist. */
     CONSENS_EVENT_RESET = 3,
@@ -722,8 +724,7 @@ typedef void consens_watch_callback_t(const struct consens_event *event, void *c
 
 /*
  * Watches until the future is cancelled or destroyed, or the client is destroyed. If a node stops,
- * fails or loses its quorum, the watch resumes on another node and gets each key that has changed
- * meanwhile: only its last change, unless consens_request_set_every() was called. If it moves
+ * fails or loses its quorum, the watch resumes on another node where it left off. If it moves
  * between a SKIPPED or RESET and the next SYNC, changes may be delivered again.
  *
  * Otherwise the watch ends only with CONSENS_CHANGES_LOST or if the request is rejected. The future

@@ -101,7 +101,10 @@ enum option_form { // in msgpack; in HTTP and on the command line
       CLI("exact", NULL, 0, "watch only the key PREFIX"))                                \
     X(EVERY, "every", TAKES_SINCE, FORM_FLAG, 0, 0,                                      \
       BOOL(watching.is_every), HTTP("every", NO_HEADER, 0),                              \
-      CLI("every", NULL, 0, "exit with 4 rather than skip a change"))                    \
+      CLI("every", NULL, 0, "exit with 4 if a change is no longer retained"))            \
+    X(LATEST, "latest", TAKES_SINCE, FORM_FLAG, 0, 0,                                    \
+      BOOL(watching.is_latest), HTTP("latest", NO_HEADER, 0),                            \
+      CLI("latest", NULL, 0, "when behind, skip to each key's latest value"))            \
     X(SLOT, "slot", TAKES_PART, FORM_NUMBER, 0, UINT64_MAX,                              \
       NUMBER(snapshot_slot), NO_HTTP, NO_CLI)                                            \
     X(OFFSET, "offset", TAKES_PART, FORM_NUMBER, 0, UINT64_MAX,                          \

@@ -105,7 +105,8 @@ struct watching {   // the options of a watch
     bool has_since; // otherwise it starts at the current revision
     uint64_t since; // it reports the changes after this revision; 0: all keys first
     bool is_exact;  // it watches one key, not a prefix
-    bool is_every;  // it ends rather than skip changes
+    bool is_every;  // it ends rather than skip changes that the history lacks
+    bool is_latest; // when it is behind, it skips also changes that the history has
     bool is_quiet;  // with `is_etcd`: it gets no sync after its first
     uint64_t heartbeat_ms; // it gets a sync this often, even without changes; 0: rarely
 };

@@ -219,3 +219,8 @@ void consens_request_set_every(consens_request_t *request)
 {
     set_number(request, OPTION_EVERY, 0);
 }
+
+void consens_request_set_latest(consens_request_t *request)
+{
+    set_number(request, OPTION_LATEST, 0);
+}

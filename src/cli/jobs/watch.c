@@ -2,10 +2,10 @@
  * watch.c - `consens watch PREFIX` prints a line for each change, or runs a command for it.
  *
  * The client's callback only writes events into a pipe. The main thread reads the pipe while the
- * command runs, and coalesces the changes of each key (watch_queue.h). It stops reading if the
- * queue is full or stdout is slow. This back-pressure blocks the callback and reaches the node,
- * which skips changes instead of buffering them, so memory is bounded everywhere. With --every,
- * events are not coalesced: the next one is processed when the command has received the last.
+ * command runs, and takes the next event when the command has received the last. With --latest it
+ * takes all events, and coalesces the changes of each key (watch_queue.h). It stops reading if too
+ * much waits or stdout is slow. This back-pressure blocks the callback and reaches the node, which
+ * continues from its history later, so memory is bounded everywhere.
  */
 #define _GNU_SOURCE // pipe2()
 
@@ -21,6 +21,7 @@
 #include "cli/output.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
+#include "cli/terminal/terminal.h"
 #include "client/client.h"
 #include "wire/response_json.h"
 
@@ -31,7 +32,7 @@
 #include <unistd.h>
 
 enum {
-    SHOWN_BYTES = 256, // longer values are truncated
+    SHOWN_BYTES = 256, // on a terminal, longer values are truncated
     READ_BYTES = 64 * 1024,
     SILENCE_MS = 20 * 1000, // a node with a quorum sends an event every 15 s
     WAITING_BYTES_MAX = 16 * 1024 * 1024, // of changes queued for the command
@@ -159,6 +160,10 @@ static void queue_event(struct watch *watch, const struct response *event)
     struct response_item item;
     if (event->event == WATCH_EVENT_RESET) {
         handle_reset(watch);
+    } else if (event->event == WATCH_EVENT_SKIPPED &&
+               !watch->remote->flags[OPTION_LATEST]) {
+        warn(watch, "skipped: the node no longer retains some changes, so intermediate "
+                    "values are missing. The latest value of each key follows");
     } else if (event->event == WATCH_EVENT_SYNC) {
         watch_queue_sync(queue, event->revision);
         watch->has_gap = false;
@@ -195,7 +200,7 @@ static void put_change(struct watch *watch, uint64_t since, const struct change 
 {
     struct cs_buffer *out = &watch->line;
     struct cs_view value = change->value;
-    bool is_truncated = value.bytes > SHOWN_BYTES;
+    bool is_truncated = value.bytes > SHOWN_BYTES && terminal_is(stdout);
     text_format(out, "%llu %s ", (unsigned long long)since,
                 items_name_event(change->reason));
     put_key(out, change->key);
@@ -315,7 +320,7 @@ static void dispatch_changes(struct watch *watch)
     struct response event;
     struct change change;
     for (;;) {
-        while ((!watch->remote->flags[OPTION_EVERY] || watch->queue.waiting_bytes == 0 ||
+        while ((watch->remote->flags[OPTION_LATEST] || watch->queue.waiting_bytes == 0 ||
                 watch->queue.is_reset) &&
                take_event(watch, &event)) {
             queue_event(watch, &event);
@@ -467,6 +472,9 @@ static consens_request_t *request_watch(const struct watch *watch)
     if (remote->flags[OPTION_EVERY]) {
         consens_request_set_every(request);
     }
+    if (remote->flags[OPTION_LATEST]) {
+        consens_request_set_latest(request);
+    }
     if (remote->flags[OPTION_KEYS]) {
         consens_request_set_keys_only(request);
     }
@@ -514,6 +522,10 @@ int cli_run_watch(struct remote *remote)
     if (remote->flags[OPTION_PREV_ITEM] &&
         (!remote->is_json || watch.child_argv != NULL)) {
         log_message("consens watch: --prev-item needs --json, and takes no command");
+        return CLI_USAGE;
+    }
+    if (remote->flags[OPTION_EVERY] && remote->flags[OPTION_LATEST]) {
+        log_message("consens watch: --every and --latest exclude each other");
         return CLI_USAGE;
     }
     if (!remote_read_number(remote, OPTION_SINCE, rule, &watch.since)) {

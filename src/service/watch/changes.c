@@ -99,7 +99,7 @@ take_revision(struct watches *watches, struct watcher *watcher, size_t bytes_max
         }
         if (watches->is_message_full) {
             watcher->sent_revision = revision - 1;
-            return watcher->watching.is_every; // the others are promised whole revisions
+            return !watcher->watching.is_latest; // that gets only whole revisions
         }
         advance(watches, watcher);
     } while (watcher->position != 0 &&

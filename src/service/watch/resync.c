@@ -15,33 +15,7 @@ enum {
     SLICE_KEYS = 2000,     // takes 0.1 to 0.2 ms
     SLICE_KEYS_BUSY = 500, // while requests are pending
     SLICE_BYTES = 64 * 1024,
-    MANY_KEYS = 1000, // from this size on, reading the history is cheaper
 };
-
-/* ---- the choice between a scan and the history ---- */
-
-struct count {
-    const struct watcher *watcher;
-    uint32_t keys;
-};
-
-static bool count_key(void *context, const struct kv_item *item)
-{
-    struct count *count = context;
-    count->keys++;
-    return count->keys < MANY_KEYS && watcher_has_key(count->watcher, item->key);
-}
-
-bool resync_is_cheaper(struct watches *watches, const struct watcher *watcher)
-{
-    struct count count = {.watcher = watcher};
-    kv_walk_from(replica_state(watches->replica),
-                 view_of(watcher->key, watcher->key_bytes), count_key, &count);
-    watches->work -= count.keys;
-    return count.keys < MANY_KEYS;
-}
-
-/* ---- scans ---- */
 
 struct slice {
     struct watches *watches;

@@ -180,6 +180,7 @@ struct watcher *watches_add(struct watches *watches,
     watcher->is_etcd = request->is_etcd;
     watcher->needs_short_keys = request->needs_short_keys;
     watcher->watching.is_every |= request->is_etcd;
+    watcher->watching.is_latest &= !watcher->watching.is_every;
     watcher->watching.is_quiet &= request->is_etcd;
     watcher->is_progress = request->command.op.number == OP_PROGRESS;
     watcher->connection = request->connection;

@@ -128,10 +128,10 @@ static void fall_behind(struct watches *watches, struct watcher *watcher)
 /* The watcher has no link to its next change, which may still be in the history. */
 static void catch_up(struct watches *watches, struct watcher *watcher, uint64_t position)
 {
-    if (watcher->watching.is_every || !resync_is_cheaper(watches, watcher)) {
-        watches_read_from(watches, watcher, position);
-    } else {
+    if (watcher->watching.is_latest) {
         fall_behind(watches, watcher);
+    } else {
+        watches_read_from(watches, watcher, position);
     }
 }
 

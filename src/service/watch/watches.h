@@ -149,8 +149,6 @@ void watch_progress_flush(struct watches *watches);
 
 /* ---- resync.c ---- */
 
-/* True if a watcher that may skip changes should scan its keys rather than read the history. */
-bool resync_is_cheaper(struct watches *watches, const struct watcher *watcher);
 /* Starts a scan for the changes after `since`. `event` announces it to the client. */
 void resync_begin(struct watcher *watcher, uint64_t since, enum watch_event event);
 /* Scans one slice; the watcher must have no unsent events. False: its client reads too slowly. */
