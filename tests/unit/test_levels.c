@@ -95,7 +95,7 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
     const char *status =
         (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level\":6,\"cluster_level\":1"));
+    assert_non_null(strstr(status, "\"level\":7,\"cluster_level\":1"));
 }
 
 static void one_member_with_max_level_holds_the_level(void **state)

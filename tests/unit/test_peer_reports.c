@@ -301,7 +301,7 @@ static void a_release_without_reports_is_unknown_but_counts(void **state)
            "can lose 1; n2 is in an "
            "unknown state.\"");
     expect(0, OP_STATUS, "n2 is unknown: it has sent no report yet");
-    expect(0, OP_MEMBERS, "\"version\":\"0.6.0\"");
+    expect(0, OP_MEMBERS, "\"version\":\"0.11.0\"");
     assert_null(strstr(page(0, OP_METRICS), "consens_member_serves{member=\"n2\"}"));
 }
 

@@ -14,13 +14,16 @@ enum { LEVEL_RECORD_BYTES = STATE_RECORD_HEAD_BYTES + sizeof(uint64_t) };
 _Static_assert(LOGIN_KEY_BYTES % LEVEL_RECORD_BYTES == 0, "levels fill the key's place");
 _Static_assert(LEVEL_OWN == 7, "kv_backup_level() knows the records of each level");
 
-/* The level that a backup states: that of release 0.5.0, unless the state needs newer records. */
+/*
+ * The level that a backup states: that of release 0.5.0, unless the state needs newer records. A
+ * state with accounts keeps its level, because its one edit must remove the login key.
+ */
 uint32_t kv_backup_level(const struct kv *kv)
 {
     bool is_newer = accounts_exist(&kv->accounts) ||
                     !member_table_is_empty(&kv->members) || kv->items.has_had_long_key ||
                     kv->deletions.has_had_long_key;
-    return is_newer ? LEVEL_ACCOUNTS : LEVEL_MEMBERS;
+    return is_newer ? LEVEL_OWN : LEVEL_MEMBERS;
 }
 
 /*

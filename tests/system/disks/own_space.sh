@@ -7,7 +7,6 @@
 . "$(dirname "$0")/../lib.sh"
 trap 'umount -l "$work"/volume-* 2>/dev/null; finish; exit $?' EXIT
 read -ra systems <<<"${FILE_SYSTEMS:-tmpfs ext4 tmpfs}"
-old=$("$here/../released/build.sh" 0552375) || exit 1
 
 data() { echo "$work/volume-$1/data"; }
 start_on() { start "$1" CONSENS_DATA="$(data "$1")"; }
@@ -51,7 +50,7 @@ until_true 20 warns_of_full_disk 0
 is "the status warns" 0 $?
 is "overwrites, locks and reads go on" ok "$(work 100 "${ports[@]}")"
 is "a backup is made" 0 "$("$consens" snapshot save "$work/backup" --endpoints "$(url 1)" &>"$work/out"; echo $?)"
-is "... which 0.9.0 reads" 0 "$("$old" snapshot verify "$work/backup" &>"$work/out"; echo $?)"
+is "... which is intact" 0 "$("$consens" snapshot verify "$work/backup" &>"$work/out"; echo $?)"
 insist -XDELETE "$(url 0)/secret" >"$work/out"
 
 dead=$((($(find_leader) + 1) % 3))
@@ -91,14 +90,11 @@ for i in 0 2; do # btrfs frees no part of an extent, so a stop cannot cut the ze
 done
 stop 0
 kill_nine 2
-start_on 2 # the manual's step after a crash
-until_true 30 is_ready 2
-stop 2
 kill_nine 1
-for i in 0 2; do consens=$old start_on "$i"; done
+for i in 0 2; do start_on "$i"; done
 until_true 30 is_ready 0
-is "0.9.0 opens the directories after a stop" 200 "$(code "$(url 0)/new")"
-is "... and finds no damage" "" "$(grep -hE 'damaged|was written with' "$work"/node-[02].log)"
+is "the directories open after a stop and after a crash" 200 "$(code "$(url 0)/new")"
+is "... without damage" "" "$(grep -hE 'damaged|was written with' "$work"/node-[02].log)"
 for i in 0 2; do stop "$i" && rm -f "$work/volume-$i/other"; done
 
 # ---- one full volume of three

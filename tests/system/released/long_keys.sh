@@ -32,7 +32,7 @@ like '... and report its limit' 'too long' "$(cut -c1-200 "$work/out")"
 kill -TERM "${pids[2]}"
 wait "${pids[2]}"
 start 2
-until_true 60 all_ready && until_true 30 has_level 0 6 && until_true 30 has_level 2 6
+until_true 60 all_ready && until_true 30 has_level 0 7 && until_true 30 has_level 2 7
 is 'the last node is upgraded' 0 $?
 is 'the default limit refuses a long key' '414 414' "$(code -XPUT "$(url 2)/$key" -d 1) $(code "$(url 2)/$key")"
 

@@ -55,7 +55,7 @@ for i in 0 1 2; do
     until_true 30 all_ready
     is "node $i is ready with this release" 0 $?
     if [ $i -lt 2 ]; then
-        is "the cluster stays at level 1" '6 1' "$(field $i level) $(field $i cluster_level)"
+        is "the cluster stays at level 1" '7 1' "$(field $i level) $(field $i cluster_level)"
         is "an earlier node serves the next page of this one" /many/0002 \
             "$(insist "$(url 2)$(curl -sS -o /dev/null -w '%header{link}' "$(url $i)/many/?limit=1" | sed 's/<\(.*\)>.*/\1/')")"
         like "and two adds are refused as before" written_twice "$(add_twice $i "mixed-$i")"
@@ -64,9 +64,9 @@ for i in 0 1 2; do
         catch_up 2 $i "$((i + 1)) upgraded, d24b885 leads"
     fi
 done
-is_raised() { [ "$(field 0 cluster_level)$(field 1 cluster_level)$(field 2 cluster_level)" = 666 ]; }
+is_raised() { [ "$(field 0 cluster_level)$(field 1 cluster_level)$(field 2 cluster_level)" = 777 ]; }
 until_true 30 is_raised
-is "after the last upgrade all nodes are at level 6" 0 $?
+is "after the last upgrade all nodes are at level 7" 0 $?
 like "two adds are taken now" '"created".*"created"' "$(add_twice 0 raised)"
 like "and the answer from level 1 is repeated" written_twice "$(add_twice 0 mixed-1)"
 kill "$writing"

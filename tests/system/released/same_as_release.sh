@@ -6,8 +6,8 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 same=$here/../released/same
-declare -A COMMITS=([0.9.0]=0552375 [0.8.0]=a808278 [0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
-read -ra releases <<<"${RELEASES:-0.9.0}"
+declare -A COMMITS=([0.10.0]=f8d4873 [0.9.0]=0552375 [0.8.0]=a808278 [0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
+read -ra releases <<<"${RELEASES:-0.10.0}"
 is_before() { ! printf '%s\n' "$2" "$1" | sort -CV; } # as text, 0.10.0 would be before 0.9.0
 
 # The runs of each script. mixed-RELEASE has the commands of that release, and the nodes of this build.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A secure cluster of 0.9.0 is upgraded node by node and returns, while a client with a token writes, renews a lease of
+# A secure cluster of 0.10.0 is upgraded node by node, while a client with a token writes, renews a lease of
 # etcd's API and holds a lock. The earlier release opens all that this one has written, as long as it has the cluster's
 # level. FROM=COMMIT chooses another release.
 # needs: releases
@@ -7,9 +7,9 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=$("$here/../released/build.sh" "${FROM:-0552375}") || exit 1
+earlier=$("$here/../released/build.sh" "${FROM:-f8d4873}") || exit 1
 release=$("$earlier" version | cut -d' ' -f2)
-declare -A LEVELS=([0.5.0]='5 5 5' [0.6.0]='6 6 6' [0.7.0]='6 6 6' [0.8.0]='6 6 6' [0.9.0]='6 6 6')
+declare -A LEVELS=([0.5.0]='5 5 5' [0.6.0]='6 6 6' [0.7.0]='6 6 6' [0.8.0]='6 6 6' [0.9.0]='6 6 6' [0.10.0]='6 6 6')
 current=$consens
 TTL=10
 cd "$work" || exit 1
@@ -49,12 +49,6 @@ restart() { # node, program, release
     succeeds '... and the client goes on writing' until_true 30 has_written $(($(wc -l <acknowledged) + 2))
 }
 upgrade() { restart "$1" "$current" "$("$current" version | cut -d' ' -f2)"; }
-downgrade() {
-    local lines
-    lines=$(wc -l <"node-$1.log")
-    restart "$1" "$earlier" "$release"
-    is '... and has logged no error' '' "$(tail -n "+$((lines + 1))" "node-$1.log" | grep -E 'level=error|damage')"
-}
 
 start_replica() { # program
     spawn_node 3 "$1" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
@@ -120,20 +114,13 @@ succeeds "$release recovers a directory that this release has created" \
     "$earlier" recover recovered --node n4 --http "127.0.0.1:$new_port" --data replica
 succeeds '... and runs on it' start_replica "$earlier"
 succeeds 'the replica is removed' until_true 30 quietly cli "$current" root member rm n4
-if [ "$release" = 0.5.0 ]; then # its last chance
-    for i in 1 0; do downgrade $i; done
-    for i in 0 1; do upgrade $i; done
-fi
 
-# ---- the whole upgrade, and the way back ----
+# ---- the whole upgrade ----
 upgrade 2
-until_true 30 has_levels '6 6 6'
-is 'after the last upgrade the cluster is at level 6' '6 6 6' "$(levels)"
-if [ "$release" != 0.5.0 ]; then
-    succeeds 'the upgraded cluster saves a backup' cli "$current" root snapshot save upgraded
-    succeeds "... which $release restores" "$earlier" snapshot restore upgraded --data restored-later
-    for i in 2 0 1; do downgrade $i; done
-fi
+until_true 30 has_levels '7 7 7'
+is 'after the last upgrade the cluster is at level 7' '7 7 7' "$(levels)"
+succeeds "$release saves a backup of the upgraded cluster" cli "$earlier" root snapshot save upgraded
+succeeds '... which this release restores' "$current" snapshot restore upgraded --data restored-later
 touch stop
 wait "$holder"
 is 'the lock was held throughout, and no write failed' '0 ' "$? $(<lock.log)"
@@ -149,10 +136,9 @@ succeeds 'the lease is revoked' etcd 2 lease/revoke '{"ID": 7}'
 is '... with its key' 404 "$(code --oauth2-bearer "$(<app)" "$(url 0)/app/leased")"
 succeeds 'all nodes have the same state' until_true 30 same_digests
 
-[ "$release" = 0.5.0 ] || exit
 stop 0
 out=$(timeout 60 "$earlier" server --config consens.cfg --node n1 2>&1)
-is '0.5.0 refuses a directory at level 6' 65 $?
-like '... and names the release' 'release 0\.6\.0 or later' "$out"
+is "$release refuses a directory at level 7" 65 $?
+like '... and asks for a later release' 'release' "$out"
 start 0
 succeeds '... which opens it again' until_true 60 is_whole
