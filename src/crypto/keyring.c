@@ -1,3 +1,4 @@
+#define _XOPEN_SOURCE 700 // NOLINT(bugprone-reserved-identifier): realpath
 #include "crypto/keyring.h"
 
 #include "base/alloc.h"
@@ -8,6 +9,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 struct keyring {
@@ -54,24 +56,44 @@ static void warn(struct keyring *keyring,
     }
 }
 
+static bool is_private(const char *file, struct error *out_error)
+{
+    struct stat status;
+    return stat(file, &status) != 0 || (status.st_mode & (S_IROTH | S_IWOTH)) == 0 ||
+           error_set(out_error,
+                     "the mode of the secret file %s gives every local user full "
+                     "access to the cluster; run chmod 600 on it",
+                     file);
+}
+
+/* True if a directory above the file keeps other users out, whatever the file's own mode. */
+static bool is_sheltered(const char *file)
+{
+    char *path = realpath(file, NULL);
+    bool is_closed = false;
+    for (char *slash = NULL;
+         path != NULL && !is_closed && (slash = strrchr(path, '/')) > path;) {
+        struct stat status;
+        *slash = '\0';
+        is_closed = stat(path, &status) == 0 && (status.st_mode & S_IXOTH) == 0;
+    }
+    free(path);
+    return is_closed;
+}
+
+/* A running node only warns, because it must still be able to drop a leaked secret. */
 static void check_mode(struct keyring *keyring)
 {
     struct error warning = {0};
-    struct stat status;
-    if (stat(keyring->file, &status) == 0 &&
-        (status.st_mode & (S_IROTH | S_IWOTH)) != 0) {
-        (void)error_set(&warning,
-                        "the mode of the secret file %s gives every local user full "
-                        "access to the cluster; run chmod 600 on it",
-                        keyring->file);
-    }
+    (void)is_private(keyring->file, &warning);
     warn(keyring, LOG_LEVEL_WARN, "secret_exposed", &warning);
 }
 
 struct keyring *keyring_open(const char *file, struct error *out_error)
 {
     struct secrets secrets;
-    if (!secrets_load(file, &secrets, out_error)) {
+    if (!secrets_load(file, &secrets, out_error) ||
+        (!is_sheltered(file) && !is_private(file, out_error))) {
         return NULL;
     }
     struct keyring *keyring = alloc_zeroed(1, sizeof *keyring);

@@ -12,7 +12,10 @@ enum { KEYRING_POLL_MS = 250 };
 
 struct keyring;
 
-/* Loads the file, whose name must outlive the keyring. Returns NULL on failure. */
+/*
+ * Loads the file, whose name must outlive the keyring. Returns NULL on failure, also if every local
+ * user can read or write the file.
+ */
 struct keyring *keyring_open(const char *file, struct error *out_error);
 void keyring_close(struct keyring **keyring);
 

@@ -9,6 +9,12 @@
 
 #include "unit/support/scratch.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #define FIRST  "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 #define SECOND "FF0102030405060708090A0B0C0D0E0F101112131415161718191A1B1C1D1E1F"
 
@@ -70,12 +76,29 @@ static void no_keyring_opens_without_a_secret(void **state)
     assert_null(keyring_open("secret", &error));
 }
 
+static void no_keyring_opens_a_secret_that_everybody_can_read(void **state)
+{
+    (void)state;
+    struct error error;
+    char file[] = "/tmp/consens-test-secret.XXXXXX";
+    int descriptor = mkstemp(file);
+    assert_true(dprintf(descriptor, FIRST) > 0 && fchmod(descriptor, 0644) == 0);
+    assert_null(keyring_open(file, &error));
+    assert_non_null(strstr(error.text, "chmod 600"));
+    assert_int_equal(fchmod(descriptor, 0640), 0);
+    keyring = keyring_open(file, &error);
+    assert_non_null(keyring);
+    keyring_close(&keyring);
+    assert_true(close(descriptor) == 0 && unlink(file) == 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_counts_when_two_polls_have_seen_it),
         cmocka_unit_test(an_unusable_file_leaves_the_secrets_in_place),
         cmocka_unit_test(no_keyring_opens_without_a_secret),
+        cmocka_unit_test(no_keyring_opens_a_secret_that_everybody_can_read),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }
