@@ -18,12 +18,10 @@
 #define NAME "./consens-200%u0101T000000Z.snapshot"
 
 /* `before` has a letter for each backup, the newest last: k has keys, e is empty. - is deleted. */
-static void assert_rotation(bool keeps_nonempty, const char *before, const char *after)
+static void assert_rotation(const char *before, const char *after)
 {
     const struct snapshot_head head = {.cluster_id = {.high = 1, .low = 2}};
-    struct series series = {.directory = ".",
-                            .keep_count = 1,
-                            .keeps_nonempty = keeps_nonempty};
+    struct series series = {.directory = ".", .keep_count = 1};
     struct error error;
     char directory[] = "/tmp/consens-series.XXXXXX";
     assert_true(mkdtemp(directory) != NULL && chdir(directory) == 0);
@@ -49,10 +47,10 @@ static void assert_rotation(bool keeps_nonempty, const char *before, const char 
 static void only_the_newest_backup_with_keys_is_spared(void **state)
 {
     (void)state;
-    assert_rotation(true, "ekkee", "--k-e");
-    assert_rotation(true, "kek", "--k");
-    assert_rotation(true, "ee", "-e");
-    assert_rotation(false, "ke", "-e");
+    assert_rotation("ekkee", "--k-e");
+    assert_rotation("kek", "--k");
+    assert_rotation("ee", "-e");
+    assert_rotation("ke", "ke");
 }
 
 enum { HOUR = 3600, DAY = 24 * HOUR, START = 20000 * DAY };
@@ -152,7 +150,6 @@ static struct series series_at(int time_s)
                             .keep_count = 7,
                             .keep_days = 7,
                             .keep_hours = 24,
-                            .keeps_nonempty = true,
                             .handle = -1};
     (void)snprintf(series.path, sizeof series.path, "%s", path_at(time_s));
     return series;
@@ -342,7 +339,6 @@ static void damaged_newest_backups_displace_no_intact_one(void **state)
     struct series series = series_at(DAY);
     series.keep_count = 1;
     series.keep_days = series.keep_hours = 0;
-    series.keeps_nonempty = false;
     add_empty(0, OURS);
     add_empty(1, OURS);
     add_damaged(2);

@@ -25,7 +25,7 @@ spec:
               {{- if regexMatch `^v?0\.[0-8]\b` (toString .Values.image.tag) }}
               args: [snapshot, save, /backups, --keep, {{ $keep }}]
               {{- else }}
-              args: [snapshot, save, /backups, --keep, {{ $keep }}, --keep-days, {{ $keep }}, --keep-hours, "24", --keep-nonempty]
+              args: [snapshot, save, /backups, --keep, {{ $keep }}, --keep-days, {{ $keep }}, --keep-hours, "24"]
               {{- end }}
               {{- include "consens.command" . | nindent 14 }}
                 - name: backups

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/admin/offline.h"
 #include "cli/admin/recover_newest.h"
+#include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/options.h"
@@ -144,7 +145,7 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
         return error_set(out_error, "%s cannot be written: %s", output->path,
                          files_strerror(error).text);
     }
-    return output_commit(output, out_error);
+    return series_replace(output, report.head.revision, out_error);
 }
 
 /* ---- the report ---- */

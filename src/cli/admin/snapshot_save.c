@@ -117,8 +117,7 @@ static int choose_confirmed(struct save *save, uint32_t mask)
     if (code != CLI_OK && code != CLI_DENIED && answer->code != CONSENS_UNREACHABLE) {
         log_message("consens snapshot: no node could confirm that it has every "
                     "acknowledged write. If the quorum is permanently lost, --local "
-                    "saves the state of one node; do not overwrite an earlier backup "
-                    "with it");
+                    "saves the state of one node");
     }
     consens_future_destroy(&future);
     consens_client_destroy(&client);
@@ -518,7 +517,7 @@ static int publish(struct save *save, struct series *series)
 {
     struct error error;
     if (series != NULL ? !series_commit(series, &save->output, &error)
-                       : !output_commit(&save->output, &error)) {
+                       : !series_replace(&save->output, save->head.revision, &error)) {
         return fail_output(&error);
     }
     print_result(save);
@@ -590,7 +589,6 @@ static bool read_series(struct save *save)
     }
     save->series.directory = save->remote.arguments.values[0];
     const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
-    save->series.keeps_nonempty = options->keeps_nonempty;
     return cli_read_number("snapshot", "keep", options->keep, rule,
                            &save->series.keep_count) &&
            cli_read_number("snapshot", "keep-days", options->keep_days, rule,

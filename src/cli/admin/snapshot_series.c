@@ -121,6 +121,28 @@ bool series_commit(struct series *series, struct output *output, struct error *o
     return output_commit(output, out_error);
 }
 
+bool series_replace(struct output *output, uint64_t revision, struct error *out_error)
+{
+    struct snapshot_file file;
+    struct snapshot_reader reader;
+    uint64_t old_revision = 0;
+    snapshot_file_init(&file, output->target);
+    if (output->stream < 0) {
+        bool is_open = snapshot_file_open(&file, &reader, SNAPSHOT_ANY_TYPE) == WAL_OK;
+        old_revision = is_open ? reader.head.revision : 0;
+        snapshot_reader_close(&reader);
+    }
+    if (old_revision > revision) {
+        return error_set(
+            out_error,
+            "nothing was saved: %.600s is a backup of revision %llu, and the "
+            "new one has only revision %llu, so it may lack writes. Save it "
+            "under another name",
+            output->path, (unsigned long long)old_revision, (unsigned long long)revision);
+    }
+    return output_commit(output, out_error);
+}
+
 /* ---- the old backups ---- */
 
 /* A name is chosen after the download, so the content is never from a later second. */
@@ -152,8 +174,8 @@ uint64_t series_count_keys(struct snapshot_reader *reader)
 enum contents { NO_KEYS, EXPIRING_KEYS, LASTING_KEYS };
 
 /*
- * Ranks a backup for --keep-nonempty, so that backups of a store that was emptied by accident do
- * not displace the last one with data.
+ * Ranks a backup, so that backups of a store that was emptied by accident do not displace the last
+ * one with data.
  */
 static enum contents find_contents(struct snapshot_reader *reader)
 {
@@ -251,7 +273,6 @@ static bool list_backups(struct rotation *rotation, struct error *out_error)
     bool lists_later = rotation->new_count > 0 && series->keep_days == 0;
     rotation->backups = alloc_zeroed((size_t)count + 1, sizeof *rotation->backups);
     rotation->now_s = time_of(new_name);
-    rotation->best = series->keeps_nonempty ? NO_KEYS : LASTING_KEYS;
     (void)read_backup(rotation, new_name, &(struct old_backup){0});
     for (int i = 0; i < count; i++) {
         int order = strcmp(entries[i]->d_name, new_name);
@@ -409,7 +430,8 @@ void series_close(struct series *series)
 void series_check_dates(const char *directory, struct paxos_id cluster_id)
 {
     const struct series unnamed = {.directory = directory, .path = "/"}; // lists them all
-    struct rotation all = {&unnamed, cluster_id, .new_count = 1};
+    // It needs only the headers.
+    struct rotation all = {&unnamed, cluster_id, .new_count = 1, .best = LASTING_KEYS};
     (void)list_backups(&all, &(struct error){0});
     for (size_t i = 1; i < all.count; i++) {
         if (all.backups[i].revision > all.backups[i - 1].revision) {

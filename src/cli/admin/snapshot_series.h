@@ -10,6 +10,7 @@
  *               today, or one of the last N that have a backup, so a pause or a jump of the clock
  *               counts as one day.
  *   keep_hours  Its deletion would leave a gap of more than an hour within the last N hours.
+ *   always      It is the newest with keys, or with keys that do not expire.
  *
  * Thread: main only.
  */
@@ -25,10 +26,9 @@ struct series {
     const char *directory;
     uint64_t keep_count; // each 0 if it is not given
     uint64_t keep_days;
-    uint64_t keep_hours;   // only with keep_days
-    bool keeps_nonempty;   // the newest backup with keys stays, even beyond the count
-    int handle;            // of the directory; -1: not open
-    uint64_t stored_bytes; // of all clusters' backups: no pruning frees more
+    uint64_t keep_hours;          // only with keep_days
+    int handle;                   // of the directory; -1: not open
+    uint64_t stored_bytes;        // of all clusters' backups: no pruning frees more
     char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
 };
 
@@ -81,6 +81,12 @@ bool series_find(const char *directory,
                  uint64_t time_s,
                  struct series_backup *out_backup,
                  struct error *out_error);
+
+/*
+ * output_commit() for a backup outside a series. It refuses to replace a backup with a higher
+ * revision: the new one may be a lagging node's, or that of a cluster that has lost its data.
+ */
+bool series_replace(struct output *output, uint64_t revision, struct error *out_error);
 
 /* The number of keys in any open backup. 0 also if its first record is unreadable. */
 uint64_t series_count_keys(struct snapshot_reader *reader);
