@@ -72,6 +72,8 @@ is "a bad escape" 400 "$(code --path-as-is "$u/%zz")"
 # Through caches, proxies and load balancers.
 is "a revision of 0: only if the key is missing" 201 "$(code -XPUT -H 'If-Match: "0"' "$u/zero" -d 1)"
 is "and again" 412 "$(code -XPUT -H 'If-Match: "0"' "$u/zero" -d 1)"
+is "a condition on the date is refused, not ignored" 400 \
+    "$(code -XPUT -H 'If-Unmodified-Since: Thu, 01 Jan 1970 00:00:00 GMT' "$u/zero" -d 2)"
 curl -s -o /dev/null --etag-save "$work/etag" "$u/zero"
 is "a write at one of several revisions" 200 "$(code -XPUT -H "If-Match: \"99999\", $(cat "$work/etag")" "$u/zero" -d 2)"
 is "a weak tag allows no write" 412 "$(code -XPUT -H "If-Match: W/$(cat "$work/etag")" "$u/zero" -d 3)"

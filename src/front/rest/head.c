@@ -16,6 +16,7 @@ static const struct {
     [HEAD_IDEMPOTENCY_KEY] = {NAME("Idempotency-Key")},
     [HEAD_IF_MATCH] = {NAME("If-Match")},
     [HEAD_IF_NONE_MATCH] = {NAME("If-None-Match")},
+    [HEAD_IF_UNMODIFIED_SINCE] = {NAME("If-Unmodified-Since")},
     [HEAD_LAST_EVENT_ID] = {NAME("Last-Event-ID")},
     [HEAD_SEC_FETCH_MODE] = {NAME("Sec-Fetch-Mode"), .may_repeat = true},
     [HEAD_CONSENS_CONSISTENCY] = {NAME("Consens-Consistency")},

@@ -424,6 +424,11 @@ bool options_read(const struct route *route,
         return refuse(refusal, CS_MALFORMED,
                       "Content-Range is not supported: send the whole value");
     }
+    if (head->fields[HEAD_IF_UNMODIFIED_SINCE].data != NULL &&
+        op_has_effect(route->operation)) {
+        return refuse(refusal, CS_MALFORMED,
+                      "If-Unmodified-Since is not supported: use If-Match with the ETag");
+    }
     for (enum option_id id = 0; id < OPTION_COUNT; id++) {
         if (parser.values[id].data != NULL && !read_option(&parser, id)) {
             return false;
