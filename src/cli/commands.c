@@ -444,7 +444,7 @@ static const struct cli_command COMMANDS[] = {
       "                      oldest such backups of this cluster beyond N\n"
       "  --keep-days N       likewise, but keep the first of today and of N more days\n"
       "  --keep-hours N      with --keep-days: also keep one an hour for N hours\n"
-      "  --keep-nonempty     with these: spare the newest backup that has keys\n"
+      "  --keep-nonempty     the default: spare the newest backup that has keys\n"
       "  --leave-space       fail unless the disk keeps room for a node. Hourly\n"
       "                      backups go first\n"
       "  --then COMMAND      run a shell command on the verified file, such as\n"
