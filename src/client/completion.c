@@ -29,7 +29,8 @@ static void amend(struct consens_answer *answer, const struct consens_future *fu
     }
     // A stored response omits a large previous value without saying so.
     if ((future->request->base.command.op.flags & OPERATION_PREV) != 0 &&
-        outcome_lacks_previous(answer)) {
+        answer->value == NULL &&
+        (answer->code == CONSENS_UPDATED || answer->code == CONSENS_DELETED)) {
         answer->is_dropped = true;
     }
 }

@@ -42,11 +42,4 @@ bool outcome_is_set(const struct outcome *outcome);
 void outcome_move(struct outcome *to, struct outcome *from);
 void outcome_fini(struct outcome *outcome);
 
-/* For a write with `prev`: true if the key had a value, but the response does not have it. */
-static inline bool outcome_lacks_previous(const struct consens_answer *answer)
-{
-    return answer->value == NULL &&
-           (answer->code == CONSENS_UPDATED || answer->code == CONSENS_DELETED);
-}
-
 #endif

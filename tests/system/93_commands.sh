@@ -44,7 +44,8 @@ answers '... and repeated' 0 -3 incr visits --once w
 "$consens" put swap "$(printf %2000s x)" --quiet
 answers 'del prints a large previous value' 0 "$(printf %2000s x)" del swap --prev --once swap
 run del swap --prev --once swap
-like '... and warns if a repeat lacks it' '^0 .*previous value is not shown' "$code $err"
+like '... and fails if a repeat lacks it' '^74 .*was applied.*incomplete.*--revision [0-9]+$' "$code $err"
+answers '... whose advice gives it' 0 "$(printf %2000s x)" get swap --revision "${err##* }"
 answers 'incr of a text is 3' 3 '' incr late
 
 answers 'touch starts a life time again' 0 ok touch go --ttl 1h

@@ -12,7 +12,6 @@
 #include "cli/remote/items.h"
 #include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
-#include "client/outcome.h"
 #include "client/request.h"
 #include "fs/files.h"
 
@@ -77,11 +76,6 @@ static void print(const struct remote *remote, const struct consens_answer *answ
     const void *bytes = has_value ? answer->value : answer->word;
     size_t count = has_value ? answer->value_bytes : strlen(answer->word);
     struct cs_buffer shown = {0};
-    if (remote->flags[OPTION_PREV] && outcome_lacks_previous(answer)) {
-        log_message("consens %s: warning: the write was applied, but its previous value "
-                    "is not shown: the node may drop one that is larger than 1 KiB",
-                    remote->command);
-    }
     if (terminal_is(stdout)) {
         escape_append_lines(&shown, view_of(bytes, count));
         if (is_stored &&

@@ -285,6 +285,24 @@ int remote_call_json(const struct remote *remote, uint32_t operation, json_t **o
     return code;
 }
 
+/* A script would take a dropped value for an empty one. */
+static int check_whole(const struct remote *remote, const struct consens_answer *answer)
+{
+    bool is_dropped = answer->is_dropped;
+    for (uint32_t i = 0; i < answer->result_count; i++) {
+        is_dropped = is_dropped || answer->results[i]->is_dropped;
+    }
+    if (is_dropped) {
+        log_message(
+            "consens %s: the write was applied as revision %llu, but the output is "
+            "incomplete: a repeated request gets no result above 1 KiB. Read the "
+            "previous values with --revision %llu",
+            remote->command, (unsigned long long)answer->revision,
+            (unsigned long long)minus(answer->revision, 1));
+    }
+    return is_dropped ? CLI_IO_ERROR : CLI_OK;
+}
+
 int remote_run(const struct remote *remote,
                consens_request_t *request,
                remote_printer *print_text,
@@ -303,7 +321,7 @@ int remote_run(const struct remote *remote,
     code = remote_check(remote, answer);
     if (code == CLI_OK && !remote->is_quiet) {
         (remote->is_json ? print_json : print_text)(remote, answer);
-        code = console_flush(code);
+        code = console_flush(check_whole(remote, answer));
     }
     if (remote->operation == OP_CLEAR && answer->applied == CONSENS_APPLIED_YES) {
         hints_explain_clear(remote, client, answer);
