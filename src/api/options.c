@@ -167,6 +167,13 @@ bool option_set(enum option_id id, struct option_value value, struct request *re
     return true;
 }
 
+bool option_is_blank(enum option_id id, struct option_value value)
+{
+    return value.number == 0 && value.text.bytes == 0 &&
+           (id == OPTION_LIMIT || id == OPTION_DELIMITER || id == OPTION_CONSISTENCY ||
+            id == OPTION_PREFER_REVISION);
+}
+
 /* ---- loading ---- */
 
 static inline __attribute__((always_inline)) bool load(const struct entry *entry,

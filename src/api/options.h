@@ -201,6 +201,11 @@ bool option_applies_to_step(enum option_id id, uint32_t operation);
  * the request's second condition.
  */
 bool option_set(enum option_id id, struct option_value value, struct request *request);
+/*
+ * True for a 0 or an empty string that JSON and transactions take as "not given". That holds only
+ * where no restriction is lost: an empty owner would make a key permanent, so option_set() refuses it.
+ */
+bool option_is_blank(enum option_id id, struct option_value value);
 /* Stores the value without a check. */
 void option_store(enum option_id id, struct option_value value, struct request *request);
 /* Returns false if the request does not have the option. */

@@ -207,13 +207,11 @@ static bool take_option(struct txn *txn, struct request *step)
         return fail_option(txn, step->command.op.number);
     }
     struct option_value value = arguments_take_option(&txn->reader, id);
-    if (value.number == 0 && value.text.bytes == 0) { // here these mean "none"
-        option_store(id, value, step);
-    } else if (!option_set(id, value, step)) {
+    if (!option_is_blank(id, value) && !option_set(id, value, step)) {
         txn->reader.has_failed = true;
     }
     if (txn->reader.has_failed) {
-        (void)snprintf(txn->reason, TXN_REASON_BYTES, "%s must be %s",
+        (void)snprintf(txn->reason, TXN_REASON_BYTES, "%s must be %s, or be omitted",
                        option_row_of(id)->word, option_hint(id, false).text);
     }
     return !txn->reader.has_failed;

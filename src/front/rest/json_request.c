@@ -115,8 +115,9 @@ static bool refuse_unknown(const struct parser *parser, struct cs_view name)
 static bool expect(const struct parser *parser, int field, const char *hint)
 {
     return !parser->reader.has_failed ||
-           refuse(parser->refusal, CS_MALFORMED, "the field %s must be %s",
-                  name_of(parser->route, field), hint);
+           refuse(parser->refusal, CS_MALFORMED, "the field %s must be %s%s",
+                  name_of(parser->route, field), hint,
+                  field < FIELD_KEY ? ", or be omitted" : "");
 }
 
 /* ---- values ---- */
@@ -148,17 +149,14 @@ static bool read_option(struct parser *parser, enum option_id id)
     }
     if (id == OPTION_AT) {
         struct cs_view text = reader_take_bytes(reader, SIZE_MAX);
-        reader->has_failed |=
-            text.bytes > 0 && !timestamp_parse(text, &parser->request->past.at_s);
+        reader->has_failed |= !timestamp_parse(text, &parser->request->past.at_s);
         return expect(parser, (int)id, TIMESTAMP_HINT);
     }
     bool is_fence = row->form == FORM_FENCE;
     struct option_value value =
         is_fence ? take_fence(reader) : arguments_take_option(reader, id);
-    bool is_unset = !is_fence && (row->min > 0 || row->form == FORM_TEXT) &&
-                    value.number == 0 && value.text.bytes == 0;
-    reader->has_failed =
-        reader->has_failed || !(is_unset || option_set(id, value, parser->request));
+    reader->has_failed = reader->has_failed || !(option_is_blank(id, value) ||
+                                                 option_set(id, value, parser->request));
     return !reader->has_failed || expect(parser, (int)id,
                                          is_fence ? "{\"key\": KEY, \"token\": N}"
                                                   : option_hint(id, false).text);

@@ -133,6 +133,16 @@ static bool refuse_unknown(const struct parser *parser, struct cs_view name)
                   names.text + 1);
 }
 
+/* Form encoders write a space as '+', and other clients mean a plus sign. A guess names another key. */
+static bool has_ambiguous_key(int id, struct cs_view encoded)
+{
+    bool is_key = id == PARAMETER_PREFIX || id == OPTION_END || id == OPTION_AFTER ||
+                  id == OPTION_DELIMITER || id == OPTION_OWNER || id == OPTION_OWNED_BY ||
+                  id == OPTION_FENCE;
+    return is_key && encoded.bytes > 0 &&
+           memchr(encoded.data, '+', encoded.bytes) != NULL;
+}
+
 static bool collect_parameter(struct parser *parser, struct cs_view value)
 {
     struct cs_view name = {0};
@@ -156,6 +166,12 @@ static bool collect_parameter(struct parser *parser, struct cs_view value)
                        "the query option %s is too long, or not two hexadecimal digits "
                        "for each byte",
                        HEX_NAMES[id]);
+        }
+        if (has_ambiguous_key(id, value)) {
+            return refuse(parser->refusal, CS_MALFORMED,
+                          "the query option %s has a '+', which is ambiguous: write %%2B "
+                          "for a plus sign, or %%20 for a space",
+                          known);
         }
         return decode(parser->options, &parser->values[id]) ||
                refuse(parser->refusal, CS_MALFORMED,
@@ -292,6 +308,12 @@ static bool read_prefix(const struct parser *parser)
     if (prefix.data != NULL &&
         !op_takes(parser->route->operation, TABLE[PARAMETER_PREFIX].takes)) {
         return refuse_misplaced(parser, TABLE[PARAMETER_PREFIX].name);
+    }
+    if (prefix.data != NULL && prefix.bytes == 0 &&
+        op_is_write(parser->route->operation)) {
+        return refuse(
+            parser->refusal, CS_MALFORMED,
+            "the option prefix is empty: omit it to delete all keys of the path");
     }
     return prefix.bytes <= LIMIT_KEY_BYTES ||
            refuse_value(parser, PARAMETER_PREFIX, "a string of up to 8192 bytes");

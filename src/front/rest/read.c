@@ -186,6 +186,28 @@ put_items(struct exchange *exchange, enum accept_type type, struct cs_view items
                    view_of_buffer(body));
 }
 
+// `after` takes a line of the list, too: its path cannot be a key of a prefix without that slash.
+// As a key it would precede the whole list, and a client that steps through it would never advance.
+static bool read_after(struct exchange *exchange, struct operation *list)
+{
+    const struct key_range range = {list->key, list->end};
+    const struct cs_view after = list->listing.after;
+    if (!view_begins_with(after, view_of_text("/")) || range_has(range, after)) {
+        return true;
+    }
+    size_t skipped =
+        view_begins_with(after, view_of_text("/-/kv/")) ? strlen("/-/kv/") : 1;
+    const struct cs_view key = view_of(after.data + skipped, after.bytes - skipped);
+    if (range_has(range, key)) {
+        list->listing.after = key;
+        return true;
+    }
+    return view_begins_with(range.key, view_of_text("/")) ||
+           refuse(&exchange->refusal, CS_MALFORMED,
+                  "the option after is a path outside this list: give a key, or a listed "
+                  "path without encoding it again");
+}
+
 bool read_serve_list(struct exchange *exchange)
 {
     enum accept_type type = accept_choose_list(&exchange->head.accept);
@@ -194,6 +216,9 @@ bool read_serve_list(struct exchange *exchange)
         return false;
     }
     struct request request = serve_request_of(exchange);
+    if (!read_after(exchange, &request.command.op)) {
+        return false;
+    }
     request.command.op.listing.keys_only =
         type == ACCEPT_TEXT || exchange->request->is_head;
     if (request.command.op.listing.counts) {
