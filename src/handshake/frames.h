@@ -1,13 +1,12 @@
 /*
- * frames.h - follows the frames that a ZeroMQ client sends (RFCs 13, 15 and 37), as libzmq will cut
+ * frames.h - follows the frames that a ZeroMQ client sends (ZMTP 3, RFC 37), as libzmq will cut
  * them. It reads only flags and sizes.
  *
- *   version   greeting                                 frame header
- *   1         none, or 12 bytes with 0 at offset 10    size + 1 (255: in 8 more bytes), flags
- *   2         12 bytes with 1 at offset 10             flags, size (8 bytes if flag 2 is set)
- *   3         64 bytes                                 as in version 2
+ *   greeting       64 bytes: 0xff at offset 0, an odd byte at 9, and at least 3 at 10
+ *   frame header   flags, size (8 bytes if flag 2 is set)
  *
- * A greeting begins with a long header of version 1 that has flag 1 set.
+ * With any other greeting, libzmq falls back to ZMTP 1 or 2. ZMTP 1 reads any text as frames, so it
+ * would execute the body of an HTTP request, which every web page can send.
  *
  * Thread: any.
  */
@@ -18,18 +17,20 @@
 
 struct zmtp_frame {
     uint64_t bytes; // of its body
-    bool has_more;  // further frames of its message follow
     // An unencrypted command whose name has four letters: PING or PONG. libzmq keeps none of them.
     bool is_heartbeat;
 };
 
-enum frames_stage { FRAMES_HEADER, FRAMES_GREETING, FRAMES_NAME };
+enum frames_stage {
+    FRAMES_GREETING,
+    FRAMES_HEADER,
+    FRAMES_NAME,
+    FRAMES_FOREIGN, // final: the greeting is not that of ZMTP 3
+};
 
 struct frames { // starts zeroed
     enum frames_stage stage;
-    uint8_t version; // 0: not known yet
     uint8_t flags;
-    bool is_long;
     uint32_t at; // bytes seen of the header or the greeting
     uint64_t size;
     uint64_t left_bytes; // of the body of the last frame

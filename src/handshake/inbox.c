@@ -49,11 +49,8 @@ struct inbox {
     uint32_t descriptor_max;
     uint64_t capacity_bytes;
     _Atomic uint64_t held; // the sum of all accounts
-    // The account of complete messages in ZMTP 1 and 2, which do not name their descriptor.
-    _Atomic uint64_t unnamed;
-    bool has_unnamed_arrived; // since the last review
-    int highest;              // of its descriptors
-    uint64_t progress;        // counts reads and pauses
+    int highest;           // of its descriptors
+    uint64_t progress;     // counts reads and pauses
     // The rest belongs to the ROUTER's thread.
     bool is_empty;
     uint64_t received_count; // since the last review
@@ -69,8 +66,6 @@ struct connection {
     uint64_t frame_cost; // of the incomplete frame; 0: none, or it is free
     uint64_t frame_paid; // all of that, unless the frame waits for room or has stalled
     uint64_t read_bytes; // since the last review
-    uint64_t paid;       // ZMTP 1 and 2: for the incomplete message
-    bool ends_message;   // the same: the last frame does
     uint32_t handshakes; // frames of the handshake that are still to come
     uint64_t paused_at;  // the inbox's progress at its last refused read
     bool is_paused;
@@ -185,9 +180,8 @@ bool inbox_receive(struct inbox *inbox, void *socket, void *message)
     int descriptor = zmq_msg_get(message, ZMQ_SRCFD);
     inbox->is_empty = false;
     inbox->received_count += zmq_msg_more(message) == 0;
-    if (descriptor < 0 || descriptor >= INBOX_DESCRIPTORS) {
-        release(inbox, &inbox->unnamed, cost_of((uint64_t)bytes));
-    } else if (atomic_load(&accounts[descriptor].inbox) == inbox) {
+    if (descriptor >= 0 && descriptor < INBOX_DESCRIPTORS &&
+        atomic_load(&accounts[descriptor].inbox) == inbox) {
         accounts[descriptor].has_delivered = true;
         release(inbox, &accounts[descriptor].held, cost_of((uint64_t)bytes));
     }
@@ -324,10 +318,6 @@ void inbox_review(struct inbox *inbox, uint64_t now_ms)
                 review_account(inbox, descriptor);
             }
         }
-        if (inbox->is_empty && !inbox->has_unnamed_arrived) {
-            release(inbox, &inbox->unnamed, UINT64_MAX); // libzmq has dropped these
-        }
-        inbox->has_unnamed_arrived = false;
         inbox->received_count = 0;
     }
     (void)pthread_mutex_unlock(&lock);
@@ -426,7 +416,6 @@ static bool has_room(const struct inbox *inbox, const struct account *account)
     const struct connection *connection = &account->connection;
     uint64_t unpaid = connection->frame_cost - connection->frame_paid;
     uint64_t held = atomic_load(&account->held);
-    held += connection->frames.version < 3 ? atomic_load(&inbox->unnamed) : 0;
     uint64_t earlier = held > connection->frame_paid ? held - connection->frame_paid : 0;
     return (connection->frame_cost > 0 && unpaid == 0) ||
            held + unpaid <= INBOX_OWN_BYTES || earlier * INBOX_SHARES < count_free(inbox);
@@ -492,14 +481,7 @@ static void finish_frame(struct inbox *inbox, struct account *account)
 {
     struct connection *connection = &account->connection;
     pay_frame(inbox, account);
-    connection->paid += connection->frame_cost;
     connection->frame_cost = connection->frame_paid = 0;
-    if (connection->frames.version < 3 && connection->ends_message) {
-        charge(inbox, &inbox->unnamed, connection->paid);
-        release(inbox, &account->held, connection->paid);
-        connection->paid = 0;
-        inbox->has_unnamed_arrived = true;
-    }
 }
 
 /* False: the frame is too large. libzmq needs 40 times the size of a handshake's properties. */
@@ -513,7 +495,6 @@ static bool begin_frame(const struct inbox *inbox,
     uint64_t body_bytes = frame.bytes > overhead ? frame.bytes - overhead : 0;
     connection->handshakes -= is_handshake;
     connection->frame_cost = is_free ? 0 : cost_of(body_bytes);
-    connection->ends_message = !is_free && !frame.has_more;
     return frame.bytes <= (is_handshake ? INBOX_HANDSHAKE_BYTES_MAX : FRAME_BYTES_MAX);
 }
 
@@ -569,6 +550,12 @@ bool inbox_note_read(int descriptor, struct cs_view bytes)
         socket_memory_abandon(descriptor);
         note_closed(connection);
         error = bytes.bytes > 0 ? ECONNRESET : 0;
+    } else if (connection->frames.stage == FRAMES_FOREIGN) {
+        // libzmq sees none of the bytes. It still sends its signature before the next read fails,
+        // so the client can tell which protocol this port speaks.
+        connection->is_doomed = true;
+        (void)shutdown(descriptor, SHUT_RD);
+        error = EAGAIN;
     } else if (inbox->has_handover && routing_id_feed(&connection->routing_id, bytes)) {
         replace_namesakes(inbox, connection);
     }

@@ -5,7 +5,8 @@
  * process: if a connection breaks while that limit has stopped it, libzmq still answers a buffered
  * PING ("Assertion failed: !_io_error"). So the ROUTER has no such limit, and the inbox applies
  * back-pressure inside recv() instead (preauth_limit.h). Each frame is charged to its connection
- * when it arrives, and released when the engine receives it.
+ * when it arrives, and released when the engine receives it. A connection that does not greet as
+ * ZMTP 3 is closed (frames.h).
  *
  * Thread: the ROUTER's, except for the last three functions, which libzmq's I/O threads call.
  */

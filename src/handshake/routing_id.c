@@ -49,7 +49,7 @@ bool routing_id_feed(struct routing_id *id, struct cs_view bytes)
         return false;
     }
     struct cs_view body = view_of(rest.data - frame.bytes, frame.bytes);
-    struct cs_view chosen = frames.version < 3 ? body : find_identity(body);
+    struct cs_view chosen = find_identity(body);
     id->is_known = true;
     id->digest = chosen.bytes > 0 ? digest_64(chosen.data, chosen.bytes, 0) : 0;
     buffer_fini(&id->opening);

@@ -1,6 +1,6 @@
 /*
  * routing_id.h - finds the routing id that a client without CURVE chooses in its handshake: the
- * property Identity of READY, or before ZMTP 3 the whole first frame.
+ * property Identity of READY.
  *
  * Thread: any.
  */

@@ -24,7 +24,7 @@ static void feed(struct findings *findings, struct cs_view bytes)
     struct zmtp_frame frame;
     findings->id_count += routing_id_feed(&findings->id, bytes);
     while (frames_next(&findings->frames, &bytes, &frame)) {
-        const uint64_t fields[] = {frame.bytes, frame.has_more, frame.is_heartbeat};
+        const uint64_t fields[] = {frame.bytes, frame.is_heartbeat};
         findings->digest = digest_64(fields, sizeof fields, findings->digest);
     }
     CHECK(bytes.bytes == 0);
@@ -43,6 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         feed(&pieces, input_take(&input, piece_bytes));
     }
     CHECK(pieces.digest == whole.digest);
+    CHECK(pieces.frames.stage == whole.frames.stage);
     CHECK(pieces.frames.left_bytes == whole.frames.left_bytes);
     CHECK(pieces.id.digest == whole.id.digest);
     CHECK(pieces.id_count == (whole.id.digest != 0));

@@ -386,25 +386,29 @@ static void a_large_handshake_is_refused(void **state)
     UNTIL(is_closed(connection), turn(world));
 }
 
-static void earlier_protocol_versions_are_served_and_bounded(void **state)
+static void a_client_that_does_not_greet_as_zmtp_3_is_closed_unheard(void **state)
 {
     struct world *world = *state;
-    const struct cs_view clients[][2] = {
-        {BYTES("\x01\0"), BYTES("\x02\0m")},
-        {BYTES("\xff\0\0\0\0\0\0\0\x01\0"), BYTES("\x02\x01"
-                                                  "e\xff\0\0\0\0\0\0\0\x02\0m")},
-        {BYTES("\xff\0\0\0\0\0\0\0\x01\x7f\0\x05\x01\0"), BYTES("\x02\0m")},
-        {BYTES("\xff\0\0\0\0\0\0\0\x01\x7f\x01\x05\0\0"), BYTES("\x01\0\0\x01m")},
+    const struct cs_view clients[] = {
+        BYTES("\x01\0\x02\0m"),
+        BYTES("\xff\0\0\0\0\0\0\0\x01\0\x03\0mm"),
+        BYTES("\xff\0\0\0\0\0\0\0\x01\x7f\0\x05\x01\0\x02\0m"),
+        BYTES("\xff\0\0\0\0\0\0\0\x01\x7f\x01\x05\0\0\0\x01m"),
+        // As ZMTP 1, "P" begins a frame of 80 bytes, and the body ends with a message.
+        BYTES("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 29\r\n\r\n"
+              "twenty-five bytes of text\x02\0m\n"),
     };
-    uint64_t count = 0;
     for (size_t i = 0; i < sizeof clients / sizeof clients[0]; i++) {
         int connection = dial(world);
-        send_all(connection, clients[i][0]);
-        count += flood(connection, clients[i][1]);
-        assert_true(held(world) < SHARE_BYTES + READ_COST_MAX);
-        UNTIL(world->received_count == count, turn(world));
-        assert_true(held(world) < 1000);
+        uint8_t signature = 0;
+        send_all(connection, clients[i]);
+        assert_int_equal(recv(connection, &signature, 1, 0), 1);
+        assert_int_equal(signature, 0xff);
+        UNTIL(is_closed(connection), turn(world));
     }
+    send_all(start_client(world), BYTES("\0\x01m"));
+    UNTIL(world->received_count > 0, turn(world));
+    assert_int_equal(world->received_count, 1);
 }
 
 static void encrypted_heartbeats_are_released(void **state)
@@ -448,7 +452,7 @@ int main(void)
         PLAIN(a_new_connection_does_not_inherit_a_charge),
         PLAIN(a_replaced_connection_is_closed_when_its_client_leaves),
         PLAIN(a_large_handshake_is_refused),
-        PLAIN(earlier_protocol_versions_are_served_and_bounded),
+        PLAIN(a_client_that_does_not_greet_as_zmtp_3_is_closed_unheard),
         CURVE(encrypted_heartbeats_are_released),
         CURVE(encrypted_frames_of_a_heartbeats_size_are_not),
     };
