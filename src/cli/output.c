@@ -207,6 +207,19 @@ static bool is_stdout(const struct stat *found)
            out.st_ino == found->st_ino;
 }
 
+bool output_make_private(int handle)
+{
+    const mode_t others = S_IRWXG | S_IRWXO;
+    struct stat file;
+    if (fstat(handle, &file) != 0 || !S_ISREG(file.st_mode) ||
+        (file.st_mode & others) == 0) {
+        return true;
+    }
+    // A file system without modes may ignore the call.
+    return fchmod(handle, file.st_mode & S_IRWXU) == 0 && fstat(handle, &file) == 0 &&
+           (file.st_mode & others) == 0;
+}
+
 static int take_stream(struct output *output, int handle)
 {
     if (handle < 0) {
@@ -258,12 +271,15 @@ bool output_open(struct output *output, const char *path, struct error *out_erro
 
 bool output_open_backup(struct output *output, const char *path, struct error *out_error)
 {
-    return output_open(output, path, out_error) &&
-           (!isatty(output->stream) ||
-            error_set(out_error,
-                      "the output is a terminal, which would damage the backup. Write to "
-                      "a file or a pipe. With kubectl, docker or ssh, omit -t; with "
-                      "docker compose, add -T"));
+    if (!output_open(output, path, out_error)) {
+        return false;
+    }
+    (void)output_make_private(output->stream); // a backup must not fail for its mode
+    return !isatty(output->stream) ||
+           error_set(out_error,
+                     "the output is a terminal, which would damage the backup. Write to "
+                     "a file or a pipe. With kubectl, docker or ssh, omit -t; with "
+                     "docker compose, add -T");
 }
 
 /* ---- writing ---- */

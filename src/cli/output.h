@@ -41,7 +41,7 @@ struct output {
  * here sets out_error when it fails.
  */
 bool output_open(struct output *output, const char *path, struct error *out_error);
-/* The same, but refuses a terminal, which changes line ends and mixes stderr in. */
+/* The same, but makes a stream private, and refuses a terminal, which changes line ends. */
 bool output_open_backup(struct output *output, const char *path, struct error *out_error);
 
 /* False if bytes were already written directly to a stream. */
@@ -67,6 +67,12 @@ void output_close(struct output *output);
 
 /* True for the name of a staging file. The command that writes one holds its flock(). */
 bool output_is_staging_name(const char *name);
+
+/*
+ * Call it before writing a token or the store's content to a stream. If that is a regular file, as
+ * after `>FILE`, it takes all rights from the group and from others. False: they keep some.
+ */
+bool output_make_private(int handle);
 
 /* Like tmpfile(), but on a disk if possible. */
 FILE *output_open_temporary(void);

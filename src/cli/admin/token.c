@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/output.h"
 #include "cli/remote/input.h"
 #include "cli/remote/remote.h"
 #include "cli/terminal/table.h"
@@ -23,6 +24,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     NAME_COLUMN = 16,
@@ -439,6 +441,14 @@ int cli_run_token(struct remote *remote)
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
     if (!check_arguments(subcommand, &rest, &remote->rights)) {
         return CLI_USAGE;
+    }
+    bool prints_token = subcommand == NEW || subcommand == ROOT ||
+                        (subcommand == ADD && remote->rights.from == NULL);
+    if (prints_token && !output_make_private(STDOUT_FILENO)) {
+        log_message("consens token: stdout is a file that other users can read, and its "
+                    "mode cannot be changed, so no token was made. Run \"chmod 600\" on "
+                    "it as its owner, or choose another file");
+        return CLI_IO_ERROR;
     }
     remote->arguments.count = 0; // they must not be printed as a key
     remote->target.needs_credential = true;

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/output.h"
 #include "cli/remote/at.h"
 #include "cli/remote/from.h"
 #include "cli/remote/items.h"
@@ -22,6 +23,7 @@
 #include "node/starting/backup.h"
 
 #include <string.h>
+#include <unistd.h>
 
 enum { HEADS_AT_ONCE = 250, WRITTEN_BYTES = 64 * 1024 };
 
@@ -433,6 +435,7 @@ int cli_run_export(struct remote *remote)
                              "it takes one prefix and writes to stdout")) {
         return CLI_USAGE;
     }
+    (void)output_make_private(STDOUT_FILENO); // as for a backup
     struct list_output listing = {.is_json = true,
                                   .shows_leases = true,
                                   .shows_progress =
