@@ -26,6 +26,8 @@ import { isProxied, proxyProblem } from './proxy.js';
 const TIMEOUT_MS = 10_000;
 // An idle watch sends an event every 15 s.
 const STREAM_TIMEOUT_MS = 40_000;
+// Each request renews the cookie, so that of a crashed tab soon expires.
+const MASK_SECONDS = 60;
 
 /** The URL of the API, without a final slash. The page is at ROOT/-/ui/, also behind a proxy's path prefix. */
 export const ROOT = new URL('../..', location.origin + location.pathname).href.slice(0, -1);
@@ -109,9 +111,41 @@ export function getCredential() {
   return credential;
 }
 
+/** @type {{id: string, bytes: Uint8Array} | null} A mask hides only one credential. */
+let mask = null;
+
+/** @param {number} seconds 0 deletes the cookie */
+function storeMask(seconds) {
+  if (!mask) return;
+  const scope = `Path=${new URL(ROOT).pathname}; SameSite=Strict${location.protocol === 'https:' ? '; Secure' : ''}`;
+  document.cookie = `consens-mask-${mask.id}=${toBase64(mask.bytes)}; Max-Age=${seconds}; ${scope}`;
+  // Reading waits until the browser has stored it.
+  void document.cookie;
+}
+
+addEventListener('pagehide', () => storeMask(0));
+
 /** @param {Credential} next */
 export function setCredential(next) {
+  // Requests that are under way may still need the old mask.
+  storeMask(TIMEOUT_MS / 1000);
+  mask = null;
   credential = next;
+}
+
+/**
+ * Splits a value of Authorization into a cookie and the returned header, each of which alone is random.
+ * A proxy's login may occupy Authorization, proxies log other headers, and cookies reach every port of the host.
+ * @param {string} authorization
+ */
+function hide(authorization) {
+  const plain = fromText(authorization);
+  const { id, bytes } = mask ??= {
+    id: crypto.getRandomValues(new Uint32Array(2)).join('-'),
+    bytes: crypto.getRandomValues(new Uint8Array(plain.length)),
+  };
+  storeMask(MASK_SECONDS);
+  return `${id} ${toBase64(plain.map((byte, i) => byte ^ (bytes[i] ?? 0)))}`;
 }
 
 /**
@@ -137,7 +171,7 @@ export async function receive(request, onChunk, { signal, timeoutMs = TIMEOUT_MS
   // The header proves the request's origin. Authorization is left to a login proxy.
   headers.set('X-Consens-Page', '1');
   const password = used.user && `Basic ${toBase64(fromText(`${used.user}:${used.password}`))}`;
-  if (password || used.token) headers.set('X-Consens-Authorization', password || `Bearer ${used.token}`);
+  if (password || used.token) headers.set('X-Consens-Masked', hide(password || `Bearer ${used.token}`));
   const stop = new AbortController();
 
   /**

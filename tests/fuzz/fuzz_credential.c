@@ -4,6 +4,7 @@
  *   - A token is accepted only from a single field over TLS, and its hash is that of the secret
  *     which a regular expression finds there. Such a field is always accepted.
  *   - On a secure node no field is ignored; on a mixed one, none with a token.
+ *   - The same lines, as X-Consens-Masked and Cookie, yield no token over plain HTTP.
  *   - A refusal quotes nothing of the input.
  *
  *   input  flags, then lines: the query, and the values of the fields
@@ -124,6 +125,20 @@ static void check(const struct http_request *request, enum settings_security sec
     }
 }
 
+static void check_as_cookies(struct http_request request, struct http_field *fields)
+{
+    struct credential credential = {0};
+    struct refusal refusal = {0};
+    for (size_t i = 0; i < request.field_count; i++) {
+        fields[i].name = view_of_text(i == 1 ? "X-Consens-Masked" : "Cookie");
+    }
+    if (!credential_read(&request, SETTINGS_SECURE, &credential, &refusal)) {
+        check_refusal(&refusal);
+    }
+    CHECK(request.is_tls || credential.kind != CREDENTIAL_HASH);
+    (void)credential_read_account(&request, &credential);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
@@ -144,5 +159,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
             (struct http_field){view_of_text("Authorization"), text_trim(line)};
     }
     check(&request, (flags & IS_MIXED) != 0 ? SETTINGS_MIXED : SETTINGS_SECURE);
+    check_as_cookies(request, fields);
     return 0;
 }

@@ -1,6 +1,8 @@
 // Where the REST API finds a credential, and what it says about a malformed one.
 #include "unit/support/auth_rig.h"
 
+#include <openssl/evp.h>
+
 static void expect_served_as(enum credential_kind kind)
 {
     assert_int_equal(ask("GET", "/k"), 200);
@@ -118,14 +120,51 @@ static void a_login_proxy_may_keep_authorization_and_long_cookies(void **state)
     memset(session, 'x', sizeof session - 1);
     authorize(session);
     add_field("Cookie", session);
-    add_field("X-Consens-Authorization", "Bearer " ANN);
+    add_field("Cookie", "a=b; consens-token=" ANN "; c");
     expect_served_as(CREDENTIAL_HASH);
     next.is_tls = false;
     expect_401("GET", "/k", "plain HTTP");
     next.is_tls = true;
     authorize("Bearer " ANN);
-    add_field("X-Consens-Authorization", "Bearer " WRONG);
+    add_field("Cookie", "consens-token=" WRONG);
     expect_401("GET", "/k", "unknown");
+}
+
+static void another_site_cannot_use_the_cookie(void **state)
+{
+    (void)state;
+    add_field("Cookie", "consens-token=" ANN);
+    add_field("Sec-Fetch-Site", "cross-site");
+    assert_int_equal(ask("GET", "/k"), 403);
+}
+
+static void a_header_that_proxies_log_carries_no_token(void **state)
+{
+    (void)state;
+    add_field("X-Consens-Authorization", "Bearer " ANN);
+    expect_401("GET", "/k", "the cookie consens-token");
+}
+
+static void a_masked_token_counts_only_with_its_cookie(void **state)
+{
+    (void)state;
+    uint8_t value[] = "Bearer " ANN;
+    uint8_t mask[sizeof value - 1];
+    char header[256] = "7 ";
+    char cookie[256] = "consens-mask-7=";
+    for (size_t i = 0; i < sizeof mask; i++) {
+        mask[i] = (uint8_t)(i * 37);
+        value[i] ^= mask[i];
+    }
+    (void)EVP_EncodeBlock((uint8_t *)header + strlen(header), value, sizeof mask);
+    (void)EVP_EncodeBlock((uint8_t *)cookie + strlen(cookie), mask, sizeof mask);
+    authorize("Basic cHJveHk6bG9naW4=");
+    add_field("X-Consens-Masked", header);
+    expect_401("GET", "/k", "cookie has not arrived");
+    add_field("Cookie", cookie);
+    expect_served_as(CREDENTIAL_HASH);
+    header[0] = '8';
+    expect_401("GET", "/k", "cookie has not arrived");
 }
 
 static void the_page_gets_no_challenge_that_the_browser_would_act_on(void **state)
@@ -150,6 +189,9 @@ int main(void)
         TEST(a_mixed_node_checks_only_its_own_tokens),
         TEST(no_caller_survives_its_request),
         TEST(a_login_proxy_may_keep_authorization_and_long_cookies),
+        TEST(another_site_cannot_use_the_cookie),
+        TEST(a_header_that_proxies_log_carries_no_token),
+        TEST(a_masked_token_counts_only_with_its_cookie),
         TEST(the_page_gets_no_challenge_that_the_browser_would_act_on),
     };
     return cmocka_run_group_tests(tests, open_node, close_node);

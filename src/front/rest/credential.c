@@ -1,6 +1,7 @@
 #include "front/rest/credential.h"
 
 #include "api/token.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "wire/password.h"
 
@@ -10,15 +11,85 @@ struct authorization { // one header field
     const char *problem; // why `token` could not be found; or NULL
 };
 
-// A login proxy may need Authorization for itself, or overwrite it.
-static const char *find_field_name(const struct http_request *request)
+struct source { // the fields among which a request has its Authorization
+    const struct http_field *fields;
+    size_t count;
+    bool is_cookie;
+    const char *problem;          // why there are none; or NULL
+    struct http_field substitute; // made from a cookie; its value is in `text`
+    struct cs_buffer text;
+};
+
+// Finds the cookie whose name is the prefix and the suffix. data is NULL if there is none.
+static struct cs_view
+find_cookie(const struct http_request *request, const char *prefix, struct cs_view suffix)
 {
     for (size_t i = 0; i < request->field_count; i++) {
-        if (text_equals_any_case(request->fields[i].name, "X-Consens-Authorization")) {
-            return "X-Consens-Authorization";
+        struct cs_view rest = request->fields[i].value;
+        struct cs_view value = {0};
+        struct cs_view name = {0};
+        bool has_cookies = text_equals_any_case(request->fields[i].name, "Cookie");
+        while (has_cookies && text_take_part(&rest, ';', &value)) {
+            value = text_trim(value);
+            if (text_take_part(&value, '=', &name) && text_take_prefix(&name, prefix) &&
+                view_compare(name, suffix) == 0) {
+                return value;
+            }
         }
     }
-    return "Authorization";
+    return view_of(NULL, 0);
+}
+
+static bool
+unmask(const struct http_request *request, struct cs_view field, struct cs_buffer *out)
+{
+    struct cs_view id = {0};
+    struct cs_buffer mask = {0};
+    bool is_valid =
+        text_take_part(&field, ' ', &id) && json_decode_base64(field, out) &&
+        json_decode_base64(find_cookie(request, "consens-mask-", id), &mask) &&
+        mask.bytes == out->bytes;
+    for (size_t i = 0; is_valid && i < mask.bytes; i++) {
+        out->data[i] ^= mask.data[i];
+    }
+    buffer_fini(&mask);
+    return is_valid;
+}
+
+// The caller frees out->text.
+static void find_source(const struct http_request *request, struct source *out)
+{
+    struct cs_view masked = {0};
+    *out = (struct source){0};
+    for (size_t i = 0; i < request->field_count; i++) {
+        const struct http_field *field = &request->fields[i];
+        if (text_equals_any_case(field->name, "X-Consens-Masked")) {
+            masked = field->value;
+        } else if (text_equals_any_case(field->name, "X-Consens-Authorization")) {
+            out->problem = "X-Consens-Authorization is not accepted, because proxies log "
+                           "it: use Authorization or the cookie consens-token, or reload "
+                           "the web page";
+            return;
+        }
+    }
+    struct cs_view token = find_cookie(request, "consens-token", view_of_text(""));
+    if (masked.bytes == 0 && token.bytes == 0) {
+        *out = (struct source){.fields = request->fields, .count = request->field_count};
+        return;
+    }
+    if (masked.bytes == 0) {
+        out->is_cookie = true;
+        text_append(&out->text, "Bearer ");
+        buffer_append(&out->text, token.data, token.bytes);
+    } else if (!unmask(request, masked, &out->text)) {
+        out->problem = "the web page's cookie has not arrived: allow cookies for this "
+                       "site, and let the proxy forward them";
+        return;
+    }
+    out->substitute =
+        (struct http_field){view_of_text("Authorization"), view_of_buffer(&out->text)};
+    out->fields = &out->substitute;
+    out->count = 1;
 }
 
 // The token of Basic credentials points into `decoded`.
@@ -83,17 +154,20 @@ read_certificate(struct cs_view name, struct credential *out, struct refusal *re
            refuse(refusal, CS_UNAUTHORIZED, "%s", error.text);
 }
 
-bool credential_read(const struct http_request *request,
-                     enum settings_security security,
-                     struct credential *out,
-                     struct refusal *refusal)
+static bool read_source(const struct http_request *request,
+                        const struct source *source,
+                        enum settings_security security,
+                        struct credential *out,
+                        struct refusal *refusal)
 {
-    const char *name = find_field_name(request);
+    if (source->problem != NULL) {
+        return refuse(refusal, CS_UNAUTHORIZED, "%s", source->problem);
+    }
     const struct http_field *found = NULL;
     size_t count = 0;
-    for (size_t i = 0; i < request->field_count; i++) {
-        const struct http_field *field = &request->fields[i];
-        if (text_equals_any_case(field->name, name)) {
+    for (size_t i = 0; i < source->count; i++) {
+        const struct http_field *field = &source->fields[i];
+        if (text_equals_any_case(field->name, "Authorization")) {
             count++;
             found = security == SETTINGS_SECURE || is_ours(field->value) ? field : found;
         }
@@ -108,9 +182,22 @@ bool credential_read(const struct http_request *request,
                       "it: replace it");
     }
     if (count > 1) {
-        return refuse(refusal, CS_MALFORMED, "the header %s is given twice", name);
+        return refuse(refusal, CS_MALFORMED, "the header Authorization is given twice");
     }
     return read_token(found->value, out, refusal);
+}
+
+bool credential_read(const struct http_request *request,
+                     enum settings_security security,
+                     struct credential *out,
+                     struct refusal *refusal)
+{
+    struct source source;
+    find_source(request, &source);
+    bool is_read = read_source(request, &source, security, out, refusal);
+    out->is_ambient |= is_read && source.is_cookie;
+    buffer_fini(&source.text);
+    return is_read;
 }
 
 static bool read_password(struct cs_view field, struct credential *out)
@@ -128,14 +215,13 @@ static bool read_password(struct cs_view field, struct credential *out)
     return bytes > 0;
 }
 
-bool credential_read_account(const struct http_request *request, struct credential *out)
+static bool read_account(const struct source *source, struct credential *out)
 {
-    const char *name = find_field_name(request);
     struct cs_view value = {0};
     size_t count = 0;
-    for (size_t i = 0; i < request->field_count; i++) {
-        if (text_equals_any_case(request->fields[i].name, name)) {
-            value = request->fields[i].value;
+    for (size_t i = 0; i < source->count; i++) {
+        if (text_equals_any_case(source->fields[i].name, "Authorization")) {
+            value = source->fields[i].value;
             count++;
         }
     }
@@ -150,6 +236,16 @@ bool credential_read_account(const struct http_request *request, struct credenti
         credential_set_login(text_trim(value), out);
     }
     return is_login;
+}
+
+bool credential_read_account(const struct http_request *request, struct credential *out)
+{
+    struct source source;
+    find_source(request, &source);
+    bool is_read = read_account(&source, out);
+    out->is_ambient |= is_read && source.is_cookie;
+    buffer_fini(&source.text);
+    return is_read;
 }
 
 bool credential_check_query(struct cs_view query, struct refusal *refusal)

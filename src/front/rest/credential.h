@@ -7,7 +7,15 @@
  *   Authorization: Bearer LOGIN_TOKEN, or Basic BASE64(NAME:PASSWORD), of an account
  *   the CN of a verified client certificate
  *
- * X-Consens-Authorization, if present, takes the place of Authorization.
+ * A proxy's login may occupy Authorization, and proxies log every other field but Cookie. So the
+ * first of these two takes its place:
+ *
+ *   X-Consens-Masked: ID BASE64(VALUE xor MASK), with the cookie consens-mask-ID=BASE64(MASK)
+ *   the cookie consens-token=TOKEN, or a login token
+ *
+ * The first is the web page's. A browser sends a cookie from all tabs and to all ports of a host,
+ * so the page keeps only a random mask there. Neither half reveals the value.
+ *
  * No error message quotes any part of a credential.
  *
  * Thread: any.
