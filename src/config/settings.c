@@ -466,6 +466,7 @@ static bool load_native(const struct settings_source *source,
                                !apply_flags(source, settings, out_error))) {
         return false;
     }
+    settings->checks_every_host = settings->secret[0] == '\0' && !settings->is_insecure;
     choose_directory(source, settings);
     return true;
 }

@@ -88,11 +88,12 @@ struct settings {
     uint32_t thread_count;     // each for gRPC, TLS handshakes and password checks
     uint32_t http_worker_count;
     uint32_t http_threads;
-    char http_names[SETTINGS_HOSTS_BYTES]; // hosts for browsers, separated by spaces
+    char http_names[SETTINGS_HOSTS_BYTES]; // further hosts, separated by spaces
     // The hosts by which clients may know this node, likewise: those of its addresses as they were
     // written and as they resolved, http_names, the machine's name, and loopback.
     char own_hosts[SETTINGS_OWN_HOSTS_BYTES];
     char advertised_hosts[SETTINGS_HOSTS_BYTES]; // those among them that it advertises
+    bool checks_every_host; // it serves only loopback, without a secret (net/host.h)
     // Files; "": not set. A relative path has been joined to the configuration file's directory.
     char secret[SETTINGS_PATH_BYTES];
     char tls_certificate[SETTINGS_PATH_BYTES];

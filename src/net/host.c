@@ -7,6 +7,9 @@
 struct host_head host_head_of(const struct http_request *request)
 {
     struct host_head head = {.target = request->host, .is_tls = request->is_tls};
+    bool has_language = false;
+    bool has_mode = false;
+    bool is_mozilla = false;
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
         if (text_equals_any_case(field->name, "Host")) {
@@ -19,8 +22,18 @@ struct host_head host_head_of(const struct http_request *request)
             head.referer = field->value;
         } else if (text_equals_any_case(field->name, "X-Consens-Page")) {
             head.is_page = true;
+        } else if (text_equals_any_case(field->name, "User-Agent")) {
+            is_mozilla = text_starts_any_case(field->value, "Mozilla/");
+        } else if (text_equals_any_case(field->name, "Accept-Language")) {
+            has_language = true;
+        } else if (text_equals_any_case(field->name, "Sec-Fetch-Mode")) {
+            has_mode = true;
         }
     }
+    // A page can replace User-Agent, but not remove Accept-Language. Node.js sends that field too,
+    // but with Sec-Fetch-Mode, which no page can add.
+    head.may_be_browser = (is_mozilla || (has_language && !has_mode)) &&
+                          (request->is_head || view_is_text(request->method, "GET"));
     return head;
 }
 
@@ -118,16 +131,16 @@ static bool
 check_name(struct cs_view host, const struct settings *settings, struct refusal *refusal)
 {
     struct cs_view name = without_port(host);
-    if (is_trusted(name, settings->http_names) ||
-        is_trusted(name, settings->advertised_hosts)) {
+    if (is_trusted(name, settings->own_hosts)) {
         return true;
     }
     char shown[TEXT_SHOWN_BYTES];
     text_show(name, shown);
     return refuse(
         refusal, CS_FORBIDDEN,
-        "web pages cannot use this node as \"%s\": use its address or localhost, or "
-        "add the name to the setting server/http/names",
+        "this node does not answer as \"%s\", which may be the name of a hostile web "
+        "page: use its address or localhost, or add the name to the setting "
+        "server/http/names (CONSENS_HTTP_NAMES)",
         shown);
 }
 
@@ -143,12 +156,25 @@ static struct cs_view find_own_page(const struct host_head *head)
     return head->origin.data != NULL ? head->origin : head->referer;
 }
 
+// An absolute target overrides the field (RFC 9112, section 3.2.2).
+static struct cs_view find_host(const struct host_head *head)
+{
+    return head->target.data != NULL ? head->target : head->host;
+}
+
+static bool
+check_page(struct cs_view url, const struct settings *settings, struct refusal *refusal)
+{
+    struct cs_view authority = url;
+    (void)text_take_part(&url, '/', &authority);
+    return check_name(authority, settings, refusal);
+}
+
 bool host_check(const struct host_head *head,
                 const struct settings *settings,
                 struct refusal *refusal)
 {
-    // An absolute target overrides the field (RFC 9112, section 3.2.2).
-    struct cs_view host = head->target.data != NULL ? head->target : head->host;
+    struct cs_view host = find_host(head);
     if (!is_well_formed(host)) {
         return refuse(refusal, CS_MALFORMED, "the header Host is malformed");
     }
@@ -157,9 +183,7 @@ bool host_check(const struct host_head *head,
     }
     struct cs_view page = find_own_page(head);
     if (text_take_prefix(&page, "http://")) {
-        struct cs_view authority = page;
-        (void)text_take_part(&page, '/', &authority);
-        return check_name(authority, settings, refusal);
+        return check_page(page, settings, refusal);
     }
     bool has_tls_proxy =
         head->site.data != NULL && text_starts_any_case(page, "https://");
@@ -173,6 +197,21 @@ bool host_check(const struct host_head *head,
                       "Referrer-Policy: same-origin");
     }
     return true;
+}
+
+bool host_check_unmarked(const struct host_head *head,
+                         const struct settings *settings,
+                         struct refusal *refusal)
+{
+    struct cs_view host = find_host(head);
+    struct cs_view page = head->referer;
+    if (is_from_browser(head) || head->is_tls || host.bytes == 0 ||
+        !(settings->checks_every_host || head->may_be_browser)) {
+        return true;
+    }
+    return head->is_page && text_take_prefix(&page, "http://")
+               ? check_page(page, settings, refusal)
+               : check_name(host, settings, refusal);
 }
 
 static bool is_same_origin(const struct host_head *head)

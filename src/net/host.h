@@ -24,6 +24,7 @@ struct host_head {         // data is NULL if a field is absent
     struct cs_view referer;
     struct cs_view site; // Sec-Fetch-Site
     bool is_page; // X-Consens-Page: another origin would need a CORS preflight to send it
+    bool may_be_browser; // a GET or HEAD with fields that every browser sends
     bool is_tls;
 };
 
@@ -32,10 +33,22 @@ struct host_head host_head_of(const struct http_request *request);
 struct cs_view host_of(const struct http_request *request);
 uint32_t host_default_port(const struct http_request *request);
 
-/* Trusts server/http/names and the hosts that the node advertises. False: 400 or 403. */
+/*
+ * Checks the name in a request with Origin or Sec-Fetch-Site. IP addresses, localhost and the
+ * settings' own_hosts pass. False: 400 or 403.
+ */
 bool host_check(const struct host_head *head,
                 const struct settings *settings,
                 struct refusal *refusal);
+
+/*
+ * The same for a request without those fields, such as a page's GET over plain HTTP. Programs reach
+ * a node on a network under names that it cannot know, so there only browsers are checked. Health
+ * checks reveal no data, and skip this. False: 403.
+ */
+bool host_check_unmarked(const struct host_head *head,
+                         const struct settings *settings,
+                         struct refusal *refusal);
 
 /*
  * Prevents cross-site request forgery: a browser sends a GET or a POST for any page without a

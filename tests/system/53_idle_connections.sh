@@ -18,7 +18,7 @@ def connect(text=""):
     return connection
 
 def request(path):
-    return f"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n"
+    return f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 def ask(path):
     for _ in range(3): # as clients do if a node that makes room closes their connection

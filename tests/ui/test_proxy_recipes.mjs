@@ -11,8 +11,8 @@ const LISTED = { nodes: 1, settings: `server\n    http\n        names = "${NAME}
 const ENDED = /net::ERR_|Cross-Origin-Opener-Policy/;
 
 const dialog = (page) => page.getByRole('dialog');
-const withHostAndPassword = (recipe) => recipe.replace('proxy_next_upstream',
-    'proxy_set_header Host $host; auth_basic kv; auth_basic_user_file /etc/consens/htpasswd; $&');
+const withHostAndPassword = (recipe) => recipe.replace('Host $http_host;',
+    'Host $host; auth_basic kv; auth_basic_user_file /etc/consens/htpasswd;');
 const withPassword = (url) => url.replace('//', `//${PASSWORD}@`);
 let keyCount = 0;
 
@@ -75,6 +75,8 @@ for (const kind of KINDS) {
         await cluster.nodes[0].kill();
         await page.getByRole('alert').getByText('The proxy answered with status 502').waitFor();
         assert.ok(!log().includes(cluster.adminToken));
+        const cookies = JSON.stringify(await page.context().cookies());
+        assert.ok(cookies.includes('consens-mask-') && !cookies.includes(cluster.adminToken));
     });
 
     if (kind !== 'nginx' && !process.env.PROXIES) continue;
@@ -105,7 +107,7 @@ for (const kind of KINDS) {
     });
 }
 
-test('recipes: other sites cannot write through nginx or to the node, also by DNS rebinding', async (rig) => {
+test('recipes: other sites cannot read or write through nginx or to the node, also by DNS rebinding', async (rig) => {
     rig.allow(ENDED, /status of 40[34]/, /CORS|Fetch API cannot load/, /^foreign request: /);
     const cluster = await rig.sharedCluster(LISTED);
     const [node] = cluster.nodes;
@@ -137,6 +139,11 @@ test('recipes: other sites cannot write through nginx or to the node, also by DN
     }
     assert.equal(await attack(rebound, rebound), null);
     assert.notEqual(await attack(url, url), null);
+    const read = async (site) => {
+        await page.goto(`${site}/site`);
+        return page.evaluate(async () => (await fetch('/forged', { referrerPolicy: 'no-referrer' })).status);
+    };
+    assert.deepEqual([await read(url), await read(rebound)], [200, 403]);
     await page.goto(`${rebound}/-/ui/#/keys`);
     await page.getByText('add the name to the setting server/http/names').first().waitFor();
 });

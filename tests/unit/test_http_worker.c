@@ -148,7 +148,7 @@ static void options_are_answered_for_every_path(void **state)
 static void web_pages_come_under_known_names_only(void **state)
 {
     (void)state;
-    (void)snprintf(rig.settings.http_names, sizeof rig.settings.http_names, "kv.test");
+    (void)snprintf(rig.settings.own_hosts, sizeof rig.settings.own_hosts, "kv.test");
     static const struct row rows[] = {
         {"PUT /k HTTP/1.1\r\nHost: evil.test:3000\r\n"
          "Origin: http://evil.test:3000\r\n\r\n",

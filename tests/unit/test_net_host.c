@@ -7,8 +7,7 @@
 
 #include <cmocka.h>
 
-static const struct settings SETTINGS = {.http_names = "kv.example kv.",
-                                         .advertised_hosts = "Other:80"};
+static const struct settings SETTINGS = {.own_hosts = "kv.example kv. Other:80"};
 static struct refusal refusal;
 
 static bool check(const char *host, const char *absolute, const char *field)
@@ -105,6 +104,72 @@ static void behind_a_proxy_the_name_of_the_page_counts(void **state)
     }
 }
 
+// `lines` are the names and values of up to three further fields.
+static bool check_unmarked(const struct settings *settings,
+                           const char *method,
+                           const char *host,
+                           const char *const lines[6])
+{
+    struct http_field fields[4] = {{view_of_text("Host"), view_of_text(host)}};
+    struct http_request request = {.method = view_of_text(method),
+                                   .fields = fields,
+                                   .field_count = 1};
+    for (size_t i = 0; i < 6 && lines[i] != NULL; i += 2) {
+        fields[request.field_count++] =
+            (struct http_field){view_of_text(lines[i]), view_of_text(lines[i + 1])};
+    }
+    const struct host_head head = host_head_of(&request);
+    return host_check_unmarked(&head, settings, &refusal);
+}
+
+static void
+a_request_without_origin_needs_a_known_name_if_a_page_may_send_it(void **state)
+{
+    (void)state;
+    static const struct settings LOOPBACK = {.own_hosts = "kv.example",
+                                             .checks_every_host = true};
+    static const struct {
+        const char *method, *host, *lines[6];
+        bool is_served_on_loopback, is_served_on_a_network;
+    } rows[] = {
+        {"GET", "kv.example:3000", {"User-Agent", "Mozilla/5.0"}, true, true},
+        {"GET", NULL, {NULL}, true, true},
+        {"GET", "other.example", {"User-Agent", "curl/8"}, false, true},
+        {"GET", "other.example", {"User-Agent", "Mozilla/5.0"}, false, false},
+        {"GET",
+         "other.example",
+         {"User-Agent", "curl/8", "Accept-Language", ""},
+         false,
+         false},
+        {"GET",
+         "other.example",
+         {"Accept-Language", "*", "Sec-Fetch-Mode", "cors"},
+         false,
+         true},
+        {"PUT", "other.example", {"User-Agent", "Mozilla/5.0"}, false, true},
+        {"GET",
+         "upstream",
+         {"Accept-Language", "en", "X-Consens-Page", "1", "Referer",
+          "http://kv.example/-/ui/"},
+         true,
+         true},
+        {"GET",
+         "127.0.0.1",
+         {"Accept-Language", "en", "X-Consens-Page", "1", "Referer",
+          "http://other.example/"},
+         false,
+         false},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        assert_int_equal(
+            check_unmarked(&LOOPBACK, rows[i].method, rows[i].host, rows[i].lines),
+            rows[i].is_served_on_loopback);
+        assert_int_equal(
+            check_unmarked(&SETTINGS, rows[i].method, rows[i].host, rows[i].lines),
+            rows[i].is_served_on_a_network);
+    }
+}
+
 static void the_pages_header_stands_in_for_sec_fetch_site(void **state)
 {
     (void)state;
@@ -124,6 +189,8 @@ int main(void)
         cmocka_unit_test(the_host_of_an_absolute_target_counts),
         cmocka_unit_test(a_malformed_host_is_refused_to_all),
         cmocka_unit_test(behind_a_proxy_the_name_of_the_page_counts),
+        cmocka_unit_test(
+            a_request_without_origin_needs_a_known_name_if_a_page_may_send_it),
         cmocka_unit_test(the_pages_header_stands_in_for_sec_fetch_site),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

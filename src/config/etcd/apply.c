@@ -427,6 +427,18 @@ static int64_t find_lease_min_s(const struct as_etcd_raw_settings *raw)
     return (beats * beat_ms - 1) / 1000 + 1;
 }
 
+static bool listens_only_on_loopback(const struct settings *settings)
+{
+    const char *http = settings->nodes[0].http;
+    bool is_local = http[0] == '\0' || address_text_is_loopback("", http);
+    for (uint32_t i = 0; i < settings->as_etcd.listener_count; i++) {
+        const struct as_etcd_listener *listener = &settings->as_etcd.listeners[i];
+        is_local = is_local && (listener->is_metrics ||
+                                address_text_is_loopback("", listener->address));
+    }
+    return is_local;
+}
+
 bool as_etcd_apply(const struct settings_source *source,
                    struct settings *settings,
                    struct error *out_error)
@@ -437,12 +449,17 @@ bool as_etcd_apply(const struct settings_source *source,
     etcd->lease_min_s = find_lease_min_s(raw);
     take_numbers(raw, settings);
     take_retention(raw, settings);
-    return check_native(source, settings, out_error) &&
-           take_directories(raw, settings, out_error) &&
-           as_etcd_check_refused(raw, etcd, out_error) &&
-           take_secret(raw, settings, out_error) &&
-           as_etcd_apply_node(source, settings, out_error) &&
-           take_tls(raw, settings, out_error) && take_cluster(raw, settings, out_error) &&
+    bool allows_any_host =
+        settings->is_insecure || as_etcd_text(raw, "host-whitelist")[0] == '*';
+    if (!check_native(source, settings, out_error) ||
+        !take_directories(raw, settings, out_error) ||
+        !as_etcd_check_refused(raw, etcd, out_error) ||
+        !take_secret(raw, settings, out_error) ||
+        !as_etcd_apply_node(source, settings, out_error)) {
+        return false;
+    }
+    settings->checks_every_host = !allows_any_host && listens_only_on_loopback(settings);
+    return take_tls(raw, settings, out_error) && take_cluster(raw, settings, out_error) &&
            take_log_level(raw, settings, out_error) &&
            copy_list(raw, "cors", etcd->cors, sizeof etcd->cors, out_error);
 }

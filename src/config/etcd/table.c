@@ -18,7 +18,7 @@ static const char PEER_SECRET[] =
     "secret only to members";
 static const char HOSTS[] =
     "Remove it. Without TLS, browsers are served only under IP addresses, localhost, "
-    "and the hosts in CONSENS_HTTP_NAMES";
+    "the node's own names, and the hosts in CONSENS_HTTP_NAMES";
 static const char ACCOUNTS[] =
     "Remove it. Set client-cert-auth, add a user for each CN, and run etcdctl auth "
     "enable";

@@ -250,6 +250,8 @@ static bool check_head(struct exchange *exchange)
     }
     return request->refusal == NULL && host_check(&head, settings, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
+           (exchange->target.page == PAGE_PROBE ||
+            host_check_unmarked(&head, settings, refusal)) &&
            (!view_is_text(request->method, "POST") || host_check_origin(&head, refusal));
 }
 
@@ -349,6 +351,7 @@ static void put_output(struct exchange *exchange)
     exchange->reply.is_read = exchange->json_call.sink.is_read;
     if (exchange->target.is_backup && exchange->json_call.has_response) {
         exchange->reply.content_fields = "Content-Type: application/octet-stream\r\n"
+                                         "Cross-Origin-Resource-Policy: same-origin\r\n"
                                          "Cache-Control: no-store\r\n";
     }
     if (exchange->json_call.announced_bytes > 0) {

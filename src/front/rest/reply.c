@@ -8,10 +8,11 @@
 #include <stdio.h>
 
 // Any of these replies may hold users' bytes. They must never run as a page or a script of this
-// origin, where the web page keeps a token.
+// origin, where the web page keeps a token. No other origin may embed them, not even as an image.
 #define TYPE(type)                                                                       \
     "Content-Type: " type "\r\n"                                                         \
     "Content-Security-Policy: sandbox; frame-ancestors 'none'\r\n"                       \
+    "Cross-Origin-Resource-Policy: same-origin\r\n"                                      \
     "X-Content-Type-Options: nosniff\r\n"
 #define CHALLENGE(scheme) "WWW-Authenticate: " scheme " realm=\"consens\"\r\n"
 // Without this field, nginx holds back up to 4 KiB.

@@ -48,7 +48,10 @@ static bool check_request(struct exchange *exchange)
         route->operation = OP_STATUS;
     }
     bool needs_own_origin = view_is_text(request->method, "POST");
-    return serve_check_stored_key(exchange) &&
+    bool takes_any_name =
+        route->kind == ROUTE_LIVE || route->kind == ROUTE_READY || ui_is_page(exchange);
+    return (takes_any_name || host_check_unmarked(&head->host, settings, refusal)) &&
+           serve_check_stored_key(exchange) &&
            options_read(route, head, request->query, &exchange->options, refusal) &&
            (!needs_own_origin || host_check_origin(&head->host, refusal));
 }
