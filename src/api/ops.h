@@ -250,6 +250,9 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(BRAKE, brake, 39, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,              \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+    X(ERASE, erase, 46, LEVEL_ERASE, OP_IS_WRITE, NEEDS_ADMIN,                           \
+      TAKES_KEY | TAKES_SESSION,                                                         \
+      RETURNS_STATUS, NO_STATE, HTTP("POST", ON_KEY, "erase"), NO_LIBRARY, NO_CLI)       \
     USER_OPS(X) ETCD_OPS(X) AUTH_OPS(X) MEMBER_OPS(X)
 // clang-format on
 
@@ -257,7 +260,7 @@ enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 45 // larger than any
+        OP_NUMBERS = 48 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates

@@ -123,12 +123,12 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Each line has the revision to resume from with --since, the event (put,\n"
       "deleted, expired, or owner: deleted with its lease), the key and the value.\n"
-      "With --json, the lines are those of GET /PREFIX?watch.\n"
+      "printf %b decodes both. With --json, the lines are those of GET /PREFIX?watch.\n"
       "\n"
       "COMMAND runs for one change at a time, with the value on stdin and with\n"
       "CONSENS_KEY, CONSENS_REASON, CONSENS_REVISION and CONSENS_SINCE (the revision\n"
-      "to resume from) in its environment. Without --every, a slow COMMAND may miss\n"
-      "intermediate values, but never the latest one. Signals are forwarded to it.\n"
+      "to resume from) in its environment. With --latest, a slow COMMAND skips\n"
+      "intermediate values. Signals are forwarded to it.\n"
       "A COMMAND that fails is reported on stderr and not repeated; sync repeats it.\n",
      .operation = OP_WATCH,
      .takes_job = true,
@@ -229,6 +229,15 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_history_options,
      .key_argument = 1,
      .run_client = cli_run_history},
+    {.name = "erase",
+     .about = "erase the old values of a key from the history of all nodes",
+     .example = "app/color",
+     .usage = "usage: consens erase KEY [OPTIONS]\n",
+     .notes =
+      "Needs the right admin, and cannot be undone. The current value stays, so delete\n"
+      "or replace the key first. Backups and log files still hold the values.\n",
+     .key_argument = 1,
+     .run_client = cli_run_erase},
     {.name = "export",
      .about = "export keys as JSON lines",
      .example = "app/ >app.jsonl",

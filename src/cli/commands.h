@@ -92,6 +92,7 @@ int cli_run_version(int argc, char **argv);
 int cli_run_client(const struct cli_command *command, int argc, char **argv);
 int cli_run_edit(struct remote *remote);
 int cli_run_env(struct remote *remote);
+int cli_run_erase(struct remote *remote);
 int cli_run_history(struct remote *remote);
 int cli_run_export(struct remote *remote);
 int cli_run_import(struct remote *remote);

@@ -138,6 +138,20 @@ static void apply_plain(struct kv *kv,
     }
 }
 
+/* True if its response may have values of keys, besides the sum of an incr. */
+static bool
+has_read(const struct kv *kv, const struct command *command, enum cs_status status)
+{
+    struct branches branches;
+    bool reads = status == CS_PRECONDITION || !state_decode(kv, command, &branches);
+    for (uint32_t i = 0; !reads && i < branches.total.operation_count; i++) {
+        const struct operation *step = &branches.operations[i];
+        reads = !op_is_write(step->number) ||
+                (step->flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) != 0;
+    }
+    return reads;
+}
+
 static void apply_idempotent(struct kv *kv,
                              const struct command *command,
                              uint64_t time_ms,
@@ -157,6 +171,10 @@ static void apply_idempotent(struct kv *kv,
         return;
     case IDEMPOTENCY_REPLAY:
         out_response->is_replay = true;
+        if (idempotency_precedes_erasure(&kv->idempotency, command) &&
+            has_read(kv, command, out_response->result.status)) {
+            idempotency_drop_reads(out_response, &kv->scratch->results);
+        }
         return;
     case IDEMPOTENCY_DIFFERS:
         out_response->result.status = CS_ONCE_DIFFERS;
@@ -218,6 +236,11 @@ static void apply(struct kv *kv,
         add_user(kv, &command->op, out_response);
     } else if (command->op.number == OP_TOKEN_RM) {
         out_response->result.status = remove_user(kv, command->op.key);
+    } else if (command->op.number == OP_ERASE) {
+        kv_raise_level(kv, LEVEL_ERASE);
+        state_erase(kv, command->op.key);
+        out_response->result =
+            item_result(CS_OK, items_find(&kv->items, command->op.key));
     } else if (command->op.number == OP_AUTH_CHANGE) {
         kv_raise_level(kv, LEVEL_ACCOUNTS);
         auth_commands_apply(kv, &command->op, out_response);
@@ -276,7 +299,7 @@ void kv_apply(struct kv *kv,
               uint64_t time_ms,
               struct response *out_response)
 {
-    CHECK(kv_is_complete(kv) && !kv_is_applying(kv));
+    CHECK(!kv_needs_sweep(kv) && !kv_is_applying(kv));
     if (kv->items.cells.owed_bytes > 0) {
         compact_in_step(kv);
     }
@@ -314,7 +337,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
     uint64_t count = 0;
     struct expiry *expiry = NULL;
     struct expiry *passed = NULL;
-    CHECK(kv_is_complete(kv) && !kv_is_applying(kv));
+    CHECK(!kv_needs_sweep(kv) && !kv_is_applying(kv));
     kv->time_ms = time_ms;
     sessions_expire(&kv->sessions, time_ms);
     idempotency_expire(&kv->idempotency, time_ms);

@@ -38,7 +38,7 @@ bool kv_is_applying(const struct kv *kv);
 /* Goes on with that command and its response, after any sweep and with a new budget. */
 void kv_continue(struct kv *kv, struct response *response);
 
-/* True while keys are marked, or a lease is ending. */
+/* True while keys are marked, a lease is ending, or old values are being erased. */
 bool kv_needs_sweep(const struct kv *kv);
 /* Frees at least one of them, and continues for about this much work. */
 void kv_sweep(struct kv *kv, uint64_t work);

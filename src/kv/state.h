@@ -97,6 +97,8 @@ uint64_t state_remove_owned(struct kv *kv);
 bool state_remove_next_owned(struct kv *kv, uint64_t *count);
 /* Removes the lease, and deletes its keys in key order, as etcd does, in kv->revision. */
 void state_end_lease(struct kv *kv, struct lease *lease);
+/* Erases the key's old values (V8). The sweep does what the work budget does not allow. */
+void state_erase(struct kv *kv, struct cs_view key);
 
 /* True if the work budget (pace.h) is used up. */
 static inline bool state_is_spent(const struct kv *kv)

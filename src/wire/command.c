@@ -15,7 +15,7 @@
  *   level    an integer from 2 on                             the payload that raises the level
  *
  * Release ab99a58 reads only the plain form, so it is used whenever it can express the write.
- * token_add and token_rm have it, too: they cannot be steps of a transaction.
+ * token_add, token_rm and erase have it, too: they cannot be steps of a transaction.
  *
  * The head of a batch has a fixed width, as it is written after the elements. A batch is valid
  * iff its head has that form, count <= LIMIT_BATCH_COMMANDS, each element is valid for a strict
@@ -68,7 +68,8 @@ bool command_is_plain(const struct command *command)
          operation->lease | command->fence.bytes | command->once.bytes) != 0;
     return (!has_options && op_is_write(operation->number) &&
             op_row_of(operation->number)->level == LEVEL_PLAIN) ||
-           op_changes_users(operation->number) || op_changes_etcd(operation->number);
+           op_changes_users(operation->number) || op_changes_etcd(operation->number) ||
+           operation->number == OP_ERASE;
 }
 
 static uint8_t *store_session(uint8_t *to, const struct command *command)

@@ -83,8 +83,14 @@ static int step(struct history_walk *walk, const struct consens_answer *read)
     struct prefix_write change = {read->item_revision,
                                   .event = items_name_event(REASON_WRITTEN)};
     int code = CLI_OK;
-    walk->cursor = read->revision;
-    if (read->code == CONSENS_CHANGES_LOST) {
+    walk->cursor = canvass_is_readable(read) ? read->revision : walk->cursor;
+    if (read->code == CONSENS_CHANGES_LOST && read->oldest_revision == 0) {
+        consens_future_t *future = walk_read_key(walk, OP_HEAD, walk->cursor);
+        change = (struct prefix_write){consens_future_get(future)->item_revision,
+                                       .event = "erased"};
+        code = remote_check(walk->remote, consens_future_get(future));
+        consens_future_destroy(&future);
+    } else if (read->code == CONSENS_CHANGES_LOST) {
         walk->oldest = read->oldest_revision;
         code = CLI_NOT_FOUND;
     } else if (read->code == CONSENS_NOT_FOUND) {

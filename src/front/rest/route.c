@@ -282,7 +282,8 @@ static bool refuse_post(struct refusal *refusal)
 {
     struct error selectors = {0};
     for (const struct rule *rule = RULES; rule < RULES + OP_NUMBERS; rule++) {
-        if ((rule->targets & ON_KEY) != 0 && strcmp(rule->method, "POST") == 0) {
+        if ((rule->targets & ON_KEY) != 0 && strcmp(rule->method, "POST") == 0 &&
+            rule != &RULES[OP_ERASE]) { // advice must not destroy data
             error_add(&selectors, "%s?%s", selectors.text[0] != '\0' ? " or " : "",
                       rule->selector);
         }

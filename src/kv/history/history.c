@@ -39,6 +39,7 @@ void history_fini(struct history *history)
     fifo_fini(&history->values);
     fifo_fini(&history->blocks);
     free(history->directory);
+    buffer_fini(&history->erasing_key);
 }
 
 /* ---- blocks -------------------------------------------------------------------------- */
@@ -181,6 +182,7 @@ static inline struct header header_of(const struct history_change *change)
         .is_wide = (created_age | modified_age | old.version) > UINT32_MAX,
         .has_ttl = change->item->ttl_ms != 0,
         .has_old_extras = extras_bytes(change->old) > 0,
+        .is_erased = change->is_old_value_erased,
     };
 }
 
@@ -419,6 +421,10 @@ struct history_record history_read_old(const struct history *history, uint64_t p
                                   .modified_revision = old.modified,
                                   .version = old.version};
     record.is_old_value_lost = !read_old_value(header, &record.old);
+    if (!record.is_old_value_lost && header_is_erased(history, header)) {
+        record.old.value = view_of(NULL, 0);
+        record.is_old_value_lost = record.is_old_value_erased = true;
+    }
     return record;
 }
 
@@ -435,13 +441,14 @@ struct history_record history_read(const struct history *history, uint64_t posit
     if (later != NULL) {
         bool is_there = read_old_value(later, &written);
         CHECK(is_there);
+        record.is_value_erased = header_is_erased(history, later);
     } else {
         const struct item *item =
             hash_index_find(&history->items->index, record.item.key);
         CHECK(item != NULL && item->modified_revision == record.revision);
         written = item_view(item);
     }
-    record.item.value = written.value;
+    record.item.value = record.is_value_erased ? view_of(NULL, 0) : written.value;
     record.item.lease = written.lease;
     record.item.owner = written.owner;
     return record;

@@ -45,6 +45,7 @@ struct history {
     struct history_hold holds[HISTORY_HOLDERS];
     uint64_t appended_bytes; // of all records and old values so far, even dropped ones
     struct history_cut cut;
+    uint64_t erased_revision; // the state's, at the last erasure of this run; 0: none
     // The rest is private (history_store.h).
     struct items *items;
     struct past_index *index;
@@ -65,6 +66,8 @@ struct history {
     uint64_t last_revision; // of the newest record
     uint64_t last_ms;
     uint64_t revision_start_bytes; // appended_bytes when that revision began
+    struct cs_buffer erasing_key;  // empty: no erasure is in progress
+    uint64_t erasing_position;     // it has passed the earlier records
 };
 
 /*
@@ -78,6 +81,9 @@ struct history_record {
     struct kv_item item;    // the new item; of a deleted one, only the key
     struct kv_item old;     // the item before the change; all 0 if the key was created
     bool is_old_value_lost; // `old` has only its key, its revisions and its version
+    bool
+        is_old_value_erased; // it is lost for that reason, and `old` has all other fields
+    bool is_value_erased;    // `item` has no value
     // Of a creation: the key's tombstone, which it has replaced (deletions.h). 0: none.
     uint64_t deleted_revision;
     enum change_reason deleted_reason;
@@ -96,6 +102,7 @@ struct history_change {
     enum change_reason reason;
     enum change_reason deleted_reason;
     bool is_old_value_lost;
+    bool is_old_value_erased; // and therefore empty; excludes is_old_value_lost
     struct item
         *old_item; // if not NULL, the history may take it over instead of copying it
 };
@@ -121,6 +128,18 @@ struct history_appended history_append(struct history *history,
 /* An item that it took over with the record at this position has moved. */
 void history_move_item(struct history *history, uint64_t position, struct item *item);
 
+/*
+ * Erases the key's old values; the state is at this revision. Readers miss them at once. Nothing
+ * may be appended until history_erase_continue() has visited all records.
+ */
+void history_erase_begin(struct history *history, struct cs_view key, uint64_t revision);
+/* Continues for about this much work, and returns its work. */
+uint64_t history_erase_continue(struct history *history, uint64_t work_max);
+static inline bool history_is_erasing(const struct history *history)
+{
+    return history->erasing_key.bytes > 0;
+}
+
 /* True if history_trim() has something to do at this log time. */
 bool history_needs_trim(const struct history *history, uint64_t time_ms);
 /* Drops and frees what the limits and holds no longer cover, for about this much work. */
@@ -135,7 +154,8 @@ static inline uint64_t history_last_bytes(const struct history *history)
 {
     return history->appended_bytes - history->revision_start_bytes;
 }
-/* The oldest revision after which the history has all changes and their old values. */
+/* The oldest revision after which the history has all changes and their old values, unless
+ * those were erased. */
 uint64_t history_oldest_readable(const struct history *history);
 /* The position of the first record above a revision that is not below the floor; `end`: none. */
 uint64_t history_find_after(const struct history *history, uint64_t revision);

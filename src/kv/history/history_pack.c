@@ -22,7 +22,8 @@ enum {
     IS_LOST_AT,
     FIXED_BYTES,
 };
-enum { HAS_DEADLINE = 128 }; // in the byte of the reason
+enum { HAS_DEADLINE = 128 };   // in the byte of the reason
+enum { LOST = 1, ERASED = 2 }; // at IS_LOST_AT
 
 static size_t packed_bytes(const struct history_record *record)
 {
@@ -66,7 +67,9 @@ static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
     }
     to[REASON_AT] = (uint8_t)(record->reason | (old->deadline_ms > 0 ? HAS_DEADLINE : 0));
     to[DELETED_REASON_AT] = (uint8_t)record->deleted_reason;
-    to[IS_LOST_AT] = record->is_old_value_lost;
+    to[IS_LOST_AT] = record->is_old_value_erased ? ERASED
+                     : record->is_old_value_lost ? LOST
+                                                 : 0;
     return store_view(store_view(store_view(to + FIXED_BYTES, item->key), old->value),
                       old->owner);
 }
@@ -133,6 +136,7 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
                                 .ttl_ms = words[OLD_TTL]};
     set_lease_or_deadline(&out->old, words[OLD_LEASE_OR_DEADLINE]);
     out->is_old_value_lost = at[IS_LOST_AT] != 0;
+    out->is_old_value_erased = at[IS_LOST_AT] == ERASED;
     out->old.owner = take_view(rest, sizes[OLD_OWNER]);
     return words[OLD_CREATED] > 0 && words[OLD_CREATED] <= words[OLD_MODIFIED] &&
            words[OLD_MODIFIED] <= out->revision;
@@ -156,15 +160,16 @@ bool history_unpack(struct kv *kv,
             return false;
         }
         revision = record.revision;
-        const struct history_change change = {.revision = revision,
-                                              .time_ms = record.time_ms,
-                                              .item = &record.item,
-                                              .old = &record.old,
-                                              .deleted_revision = record.deleted_revision,
-                                              .is_old_value_lost =
-                                                  record.is_old_value_lost,
-                                              .reason = record.reason,
-                                              .deleted_reason = record.deleted_reason};
+        const struct history_change change = {
+            .revision = revision,
+            .time_ms = record.time_ms,
+            .item = &record.item,
+            .old = &record.old,
+            .deleted_revision = record.deleted_revision,
+            .is_old_value_lost = record.is_old_value_lost && !record.is_old_value_erased,
+            .is_old_value_erased = record.is_old_value_erased,
+            .reason = record.reason,
+            .deleted_reason = record.deleted_reason};
         if (revision > kv->history.floor) {
             (void)history_append(&kv->history, &change);
         }
@@ -184,7 +189,7 @@ static bool has_new_value(const struct kv *kv, uint64_t position)
     const struct header *later =
         history_find_successor(history, header_at(history, position));
     if (later != NULL) {
-        return later->old_value_bytes == record.item.value.bytes &&
+        return (later->is_erased || later->old_value_bytes == record.item.value.bytes) &&
                (later->place != VALUE_NOWHERE ||
                 (later->old_value_bytes == 0 && !later->has_old_extras));
     }

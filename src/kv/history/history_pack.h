@@ -7,7 +7,8 @@
  *   8 bytes each  revision; log time (ms); the new item's TTL (ms); of the old item: created,
  *                 modified, version, TTL (ms), and the deadline (log time) or else the lease
  *   4 bytes each  the sizes of: the key, the new value, the old value, the old owner
- *   1 byte each   enum change_reason of the change, and of the tombstone; 1: the old value is lost
+ *   1 byte each   enum change_reason of the change, and of the tombstone; 1: the old value is lost,
+ *                 2: it is erased
  *   then          the key, the old value, the old owner
  *
  * A creation has version 0, and `modified` is the revision of the key's tombstone, or 0. A record

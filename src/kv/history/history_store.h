@@ -50,6 +50,7 @@ struct header {
     uint64_t has_own_extras : 1; // they are in the record
     uint64_t is_key_apart : 1;   // in the old item, and once that is freed, in the heap
     uint64_t is_spared : 1;      // the old value stays until its put is freed
+    uint64_t is_erased : 1;      // the old value must not be read
 };
 
 struct numbers { // of the old item
@@ -104,6 +105,14 @@ static inline struct cs_view header_key(const struct header *header)
         return item_key(header->old);
     }
     return view_of(header->is_key_apart ? *(void *const *)key : key, header->key_bytes);
+}
+
+static inline bool header_is_erased(const struct history *history,
+                                    const struct header *header)
+{
+    return header->is_erased ||
+           (history_is_erasing(history) &&
+            view_compare(header_key(header), view_of_buffer(&history->erasing_key)) == 0);
 }
 
 /* The offsets of the optional parts of a record. */

@@ -391,6 +391,47 @@ void idempotency_store(struct idempotency *table,
     buffer_fini(&small);
 }
 
+/* ---- erasures ------------------------------------------------------------------------ */
+
+/* The last erasure is an entry of this user. So it is saved, and outlasts all earlier entries. */
+#define ERASURE_USER ((UINT64_C(1) << USERS_ID_BITS) - 1)
+
+void idempotency_note_erasure(struct idempotency *table, uint64_t time_ms)
+{
+    struct entry *last = RB_MAX(entry_tree, &table->tree);
+    if (last != NULL && user_of(last) == ERASURE_USER) {
+        remove_entry(table, last);
+    }
+    const uint64_t words[WORDS] =
+        {[WORD_TIME] = time_ms, [WORD_KEY] = ERASURE_USER << 8 | 1};
+    (void)add(table, words, view_of_text("e"), view_of(NULL, 0));
+}
+
+bool idempotency_precedes_erasure(const struct idempotency *table,
+                                  const struct command *command)
+{
+    const struct entry *erasure = find_from(table, ERASURE_USER, view_of(NULL, 0));
+    const struct entry *entry = find_from(table, command->user, command->once);
+    return erasure != NULL && entry != NULL &&
+           entry->words[WORD_TIME] <= erasure->words[WORD_TIME];
+}
+
+void idempotency_drop_reads(struct response *response, struct cs_buffer *storage)
+{
+    struct key_result result;
+    storage->bytes = 0;
+    while (key_result_take(&response->results, &result)) {
+        key_result_drop_reads(&result);
+        if (result.has_value && result.status != CS_CREATED) { // that is a key's name
+            result.has_more_items |= result.status == CS_OK;
+            result.has_value = false;
+            result.value = view_of(NULL, 0);
+        }
+        key_result_pack(storage, &result);
+    }
+    response->results = view_of_buffer(storage);
+}
+
 /* ---- as records ---------------------------------------------------------------------- */
 
 void idempotency_save(const struct idempotency *table, struct cs_buffer *out)

@@ -72,6 +72,14 @@ void idempotency_store(struct idempotency *table,
                        uint64_t time_ms,
                        const struct response *response);
 
+/* A stored response does not name its keys, so any of them may hold an erased value (V8). */
+void idempotency_note_erasure(struct idempotency *table, uint64_t time_ms);
+/* True if the command's response was stored before an erasure. */
+bool idempotency_precedes_erasure(const struct idempotency *table,
+                                  const struct command *command);
+/* Removes all values and items from the response's results, which then are in `storage`. */
+void idempotency_drop_reads(struct response *response, struct cs_buffer *storage);
+
 /* ---- as records (record.h) --------------------------------------------------------- */
 
 void idempotency_save(const struct idempotency *table, struct cs_buffer *out);

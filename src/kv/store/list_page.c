@@ -58,6 +58,7 @@ struct page_scan {
     struct key_cursor cursor; // the walk has passed the keys before it
     bool is_done;
     bool is_lost;
+    bool is_erased;      // it is lost because the page needs an erased value
     struct old_tree old; // at most one page; the smallest keys
     uint64_t old_count;
     uint64_t old_bytes;
@@ -274,7 +275,11 @@ static bool take_past(struct page_scan *scan, struct kv_item *out_item)
         history_read_old(&scan->kv->history, revision_view_walk_peek(&scan->view_walk));
     revision_view_walk_advance(&scan->view_walk);
     scan->page.work += 2 * (WORK_OF_VISIT + visits_of_long_key(record.old.key.bytes));
-    scan->is_lost = record.is_old_value_lost;
+    scan->is_erased = record.is_old_value_erased && is_wanted(scan, &record.old) &&
+                      is_ahead(scan, record.old.key) &&
+                      entry_of(scan, &record.old).has_value && !is_full(scan);
+    scan->is_lost =
+        record.is_old_value_erased ? scan->is_erased : record.is_old_value_lost;
     *out_item = record.old;
     return !scan->is_lost;
 }
@@ -579,5 +584,8 @@ page_scan_continue(struct page_scan *scan, uint64_t work, struct list_page *out_
     }
     *out_page = scan->page;
     out_page->count -= scan->has_table_count ? (uint64_t)scan->view_walk.growth : 0;
-    return scan->is_lost ? SCAN_LOST : scan->is_done ? SCAN_DONE : SCAN_RUNNING;
+    if (scan->is_lost) {
+        return scan->is_erased ? SCAN_ERASED : SCAN_LOST;
+    }
+    return scan->is_done ? SCAN_DONE : SCAN_RUNNING;
 }

@@ -46,7 +46,8 @@ bool page_read(const struct kv *kv,
 enum scan_state {
     SCAN_RUNNING,
     SCAN_DONE,
-    SCAN_LOST, // the history has dropped its revision; impossible for the current one
+    SCAN_LOST,   // the history has dropped its revision; impossible for the current one
+    SCAN_ERASED, // likewise, a value of its page was erased
 };
 
 struct page_scan;

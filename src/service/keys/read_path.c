@@ -184,7 +184,18 @@ static bool run_slice(struct read_path *reads, struct waiter *waiter)
         return true;
     }
     end_scan(reads, waiter);
-    if (state == SCAN_LOST) {
+    if (state == SCAN_ERASED && waiter->read.past.revision != 0) {
+        struct response refusal = response_of(
+            CS_CHANGES_LOST,
+            view_of_text("an administrator has erased a value of this revision. Read a "
+                         "later revision, other keys, or only the keys without values"));
+        respond_or_hold(reads, waiter, &refusal);
+        return false;
+    }
+    if (state == SCAN_ERASED) {
+        waiter->read.past.preferred = kv_revision(replica_state(reads->replica));
+    }
+    if (state != SCAN_DONE) {
         // The next attempt fails, or scans the current revision, which cannot be lost (V2).
         defer_to_lane(reads, waiter);
         return false;

@@ -38,18 +38,37 @@ static bool is_for(const struct watcher *watcher, struct cs_view key)
             view_compare(key, view_of_buffer(&watcher->cursor)) < 0);
 }
 
+/* An erased value is left out, but only after the client was told so (V8). */
+static bool may_leave_out(struct watcher *watcher)
+{
+    if (watcher->has_skipped || watcher->watching.is_every) {
+        return watcher->has_skipped;
+    }
+    watcher->opening = WATCH_EVENT_SKIPPED;
+    watcher->since = watcher->sent_revision;
+    watcher->has_skipped = watcher->owes_sync = true;
+    return false;
+}
+
 /* Adds the watcher's next change to the message, unless that is full. False: it is incomplete. */
-static bool
-add_change(struct watches *watches, const struct watcher *watcher, size_t bytes_max)
+static bool add_change(struct watches *watches, struct watcher *watcher, size_t bytes_max)
 {
     const struct history_record record =
         history_read(watches_history(watches), watcher->position);
+    if (record.is_value_erased && !watcher->keys_only) {
+        return may_leave_out(watcher);
+    }
     struct response_item item = watch_item_of(&record.item);
     item.reason = record.reason;
     watches->has_deletion |= record.reason != REASON_WRITTEN;
-    if (record.old.modified_revision != 0 &&
-        watcher_needs_previous(watcher, record.revision)) {
-        if (record.is_old_value_lost) {
+    const bool has_previous = record.old.modified_revision != 0 &&
+                              watcher_needs_previous(watcher, record.revision);
+    if (has_previous && record.is_old_value_erased && !watcher->keys_only) {
+        if (!may_leave_out(watcher)) {
+            return false;
+        }
+    } else if (has_previous) {
+        if (record.is_old_value_lost && !record.is_old_value_erased) {
             return false;
         }
         struct response_item old = watch_item_of(&record.old);
@@ -156,7 +175,8 @@ bool changes_take(struct watches *watches, struct watcher *watcher)
         }
         end = place_of(watches, watcher);
         buffer_append(&watches->message, &end, sizeof end);
-        if (watches->work > 0) { // otherwise no watcher follows in this turn
+        // Without work no watcher follows in this turn. One that has skipped gets fewer items.
+        if (watches->work > 0 && !watcher->has_skipped) {
             memo_add(&watches->memo, &key, view_of_buffer(&watches->message));
         }
     }

@@ -39,6 +39,7 @@ void resync_begin(struct watcher *watcher, uint64_t since, enum watch_event even
 {
     watcher->is_resyncing = true;
     watcher->opening = since == 0 ? WATCH_EVENT_RESET : event;
+    watcher->has_skipped = !watcher->watching.is_every;
     watcher->since = since;
     watcher->missed = UINT64_MAX;
     resync_set_cursor(watcher, view_of(watcher->key, watcher->key_bytes));

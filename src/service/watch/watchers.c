@@ -1,5 +1,6 @@
 /* watchers.c - the table of watchers, and the messages sent to them. */
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "limits/memory.h"
 #include "service/pending/cluster.h"
 #include "service/pending/errors.h"
@@ -268,6 +269,9 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher)
             1 + (watcher->wants_previous ? history_oldest_readable(kv_history(kv))
                                          : kv_history(kv)->floor);
         uint64_t mark = kv_compaction_mark(kv);
+        if (oldest <= watcher->sent_revision + 1) { // it may have met an erased value
+            oldest = larger(oldest, kv_history(kv)->erased_revision + 1);
+        }
         // Clients read at this revision, so it is in the future only if the current one is lost.
         if (oldest > kv_revision(kv) && watcher->sent_revision + 1 < kv_revision(kv)) {
             oldest = kv_revision(kv);

@@ -171,7 +171,12 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
         uint64_t sent_revision = watcher->sent_revision;
         if (!changes_take(watches, watcher)) {
             watches_clear_message(watches);
-            fall_behind(watches, watcher);
+            if (watcher->opening == WATCH_EVENT_NONE) {
+                fall_behind(watches, watcher);
+            } else {
+                watcher->position = position;
+                watcher->link = link;
+            }
             return true;
         }
         bool is_split = watches->is_message_full;
@@ -254,6 +259,7 @@ static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
     }
     watcher->sent_revision = revision;
     watcher->owes_sync = false;
+    watcher->has_skipped = false;
     watcher->synced = revision;
     watcher->synced_ms = replica_now_ms(watches->replica);
     return true;

@@ -57,7 +57,8 @@ struct watcher {
     uint64_t sent_revision; // complete up to here, apart from a running resync
     bool is_split;          // it has a part of the next revision
     bool owes_sync;
-    uint64_t synced; // revision of the last sync
+    bool has_skipped; // its client knows that changes are left out until the next sync
+    uint64_t synced;  // revision of the last sync
     uint64_t synced_ms;
     // While it is pending (admission.c).
     uint64_t barrier_id; // if it is ahead of this node; UINT64_MAX: none
@@ -132,7 +133,10 @@ uint64_t watches_next_ms(const struct watches *watches);
 
 /* ---- changes.c ---- */
 
-/* Moves the watcher's next changes into the empty message. False: some are missing. */
+/*
+ * Moves the watcher's next changes into the empty message. False: some are missing. If that has set
+ * `opening`, the watcher can try again after that event.
+ */
 bool changes_take(struct watches *watches, struct watcher *watcher);
 
 /* ---- large_revisions.c ---- */
