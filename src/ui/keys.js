@@ -210,7 +210,7 @@ class KeysView {
    * @param {AbortSignal} signal
    */
   #showTree(prefix, signal) {
-    // Like the HTTP API's DELETE, the page does not delete the whole store.
+    // The page does not delete the whole store: that takes the option `all`.
     const mayClear = prefix.length > 0 && covers(this.#context.rights.write, prefix);
     const clear = () => openClear(prefix, this.#context);
     fill(this.#prefixActions,

@@ -3,7 +3,7 @@
 import { ApiError, ROOT, connection, explain, json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
 import { copyBox, quote } from './curl.js';
-import { fill, h, notice, openDialog } from './dom.js';
+import { fill, h, notice, openDialog, toast } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { ownedList } from './keys_delete.js';
 import { openExport } from './keys_export.js';
@@ -147,13 +147,19 @@ export function openClear(prefix, { rights, signal }) {
   const life = new AbortController();
   const keys = h('div', { class: 'value-view', role: 'status' });
   const consequence = h('div', { class: 'stack', role: 'status' });
+  const partial = h('input', { type: 'checkbox', onchange: () => write.refresh() });
   const write = new WriteDialog('Delete all keys with this prefix?', { request, check, onConflict, onDone }, signal);
   write.dialog.addEventListener('close', () => life.abort());
 
-  /** @param {string} idempotencyKey */
-  function request(idempotencyKey) {
+  /**
+   * @param {string} idempotencyKey
+   * @param {boolean} isForced
+   */
+  function request(idempotencyKey, isForced) {
     if (!shown) throw new Error('The keys have not been counted.');
-    return clearRequest(prefix, mayValuesChange ? 'created' : 'revision', shown.revision, idempotencyKey);
+    const field = mayValuesChange ? 'created' : 'revision';
+    const isPartial = partial.checked;
+    return clearRequest(prefix, { field, revision: shown.revision, isPartial, isForced }, idempotencyKey);
   }
 
   /** @param {Owned} inside */
@@ -176,7 +182,8 @@ export function openClear(prefix, { rights, signal }) {
       total > DELETED_KEYS_MAX && notice('error',
         `One request deletes at most ${formatCount(DELETED_KEYS_MAX)} keys. Choose a longer prefix.`),
       isPossible && folderOf(prefix).length < prefix.length
-        && notice('warning', 'The prefix does not end in a slash, so it also matches longer names.'),
+        && notice('warning', 'The prefix does not end in a slash, so it also matches longer names.',
+          h('label', { class: 'choice' }, partial, 'Allow a partial prefix')),
       outside.count > 0 && notice('warning', h('strong', {}, headline), ownedList(outside, keyName),
         h('p', { class: 'hint' }, 'An export of the prefix does not include these.')),
       isPossible && isPartial
@@ -226,11 +233,16 @@ export function openClear(prefix, { rights, signal }) {
       'Nothing was deleted. If you confirm again, the keys below are deleted even if their values change.');
   }
 
-  /** @param {import('./api.js').Reply} reply */
-  function onDone(reply) {
+  /**
+   * @param {import('./api.js').Reply} reply
+   * @param {boolean} isForced
+   */
+  function onDone(reply, isForced) {
     const { revision, results } = /** @type {{revision: number, results: {value?: string}[]}} */ (json(reply));
     const owned = shown?.outside.count ? ', and the keys that they owned' : '';
-    openUndo(prefix, revision, `Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`);
+    const title = `Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`;
+    if (isForced) toast(title);
+    else openUndo(prefix, revision, title);
   }
 
   write.submit.classList.add('danger');

@@ -33,7 +33,7 @@ export function openDelete(item, { rights, signal }) {
   const values = h('div', { class: 'pair' });
   const consequence = h('div', { class: 'stack', role: 'status' });
   const write = new WriteDialog('Delete this key?', {
-    request: (idempotencyKey) => deleteRequest(base, idempotencyKey),
+    request: (idempotencyKey, isForced) => deleteRequest(base, idempotencyKey, isForced),
     check,
     onConflict: async () => onConflict(await readKey(item.key, null, signal)),
     onDone: () => toast('Key deleted'),

@@ -166,18 +166,18 @@ export function exportRequest(prefix, revision, after) {
 /**
  * Deletes the keys with the prefix, unless that field of any of them is above `revision`.
  * @param {Uint8Array} prefix not empty
- * @param {'revision' | 'created'} field
- * @param {number} revision
+ * @param {{field: 'revision' | 'created', revision: number, isPartial: boolean, isForced: boolean}} terms
  * @param {string} idempotencyKey
  * @returns {ApiRequest}
  */
-export function clearRequest(prefix, field, revision, idempotencyKey) {
+export function clearRequest(prefix, { field, revision, isPartial, isForced }, idempotencyKey) {
   const last = prefix.findLastIndex((byte) => byte < 0xff);
   // A range that ends at a zero byte has no end.
   const end = last < 0 ? Uint8Array.of(0) : Uint8Array.of(...prefix.subarray(0, last), prefix[last] + 1);
   const condition = [field, toJson(prefix), '<', revision + 1, { end: toJson(end) }];
-  const request = transaction({ if: [condition], then: [['clear', toJson(prefix)]] });
-  return { ...request, headers: { 'Idempotency-Key': idempotencyKey } };
+  const clear = ['clear', toJson(prefix), ...(isPartial ? [{ partial: true }] : [])];
+  const request = transaction({ if: [condition], then: [clear] });
+  return { ...request, path: request.path + (isForced ? '' : '?undoable'), headers: { 'Idempotency-Key': idempotencyKey } };
 }
 
 /**
@@ -310,11 +310,12 @@ export function putRequest({ key, value, revision, ttlMs, owner }, idempotencyKe
 /**
  * @param {Item} item the key is deleted only if it is still at this revision
  * @param {string} idempotencyKey
+ * @param {boolean} isForced even if the history cannot hold it
  * @returns {ApiRequest}
  */
-export function deleteRequest({ key, revision }, idempotencyKey) {
+export function deleteRequest({ key, revision }, idempotencyKey, isForced) {
   const headers = { 'If-Match': `"${revision}"`, 'Idempotency-Key': idempotencyKey };
-  return { method: 'DELETE', ...target(key), headers };
+  return { method: 'DELETE', ...target(key, isForced ? [] : ['undoable']), headers };
 }
 
 /**

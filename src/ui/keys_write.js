@@ -7,12 +7,13 @@ import { fill, h, notice, openDialog } from './dom.js';
 
 /**
  * @typedef {object} Form
- * @property {(idempotencyKey: string) => import('./api.js').ApiRequest} request throws if the input is invalid
+ * @property {(idempotencyKey: string, isForced: boolean) => import('./api.js').ApiRequest} request throws if the input
+ *   is invalid. `isForced`: the user has agreed to a deletion that cannot be undone
  * @property {() => Promise<void>} onConflict nothing was written, because the condition was false; may throw
  * @property {() => Promise<boolean>} [check] runs before a new attempt; false leaves the user to confirm again
  * @property {() => void} [onRefused] none of this dialog's attempts was applied
  * @property {() => void} [onApplied] runs even if the view has gone meanwhile, unlike onDone
- * @property {(reply: import('./api.js').Reply) => void} onDone
+ * @property {(reply: import('./api.js').Reply, isForced: boolean) => void} onDone
  * @property {(cause: 'button' | 'escape') => boolean} [mayClose] a browser may ignore it at a second Escape
  */
 
@@ -33,6 +34,7 @@ export class WriteDialog {
   #curl = h('div', { class: 'value-view' });
   #idempotencyKey = randomId();
   #isBusy = false;
+  #isForced = false;
   /** @type {string | null} the submit button's usual label, while an attempt may have been applied */
   #unsettledLabel = null;
   #form;
@@ -75,7 +77,7 @@ export class WriteDialog {
     if (this.fields.disabled) return;
     this.#idempotencyKey = randomId();
     try {
-      const box = curlBox(this.#form.request(this.#idempotencyKey));
+      const box = curlBox(this.#form.request(this.#idempotencyKey, this.#isForced));
       const needsFile = box.querySelector('code')?.textContent?.endsWith('@FILE');
       fill(this.#curl, box, needsFile && h('p', { class: 'hint' }, 'Replace FILE with a file that holds the value.'));
     } catch {
@@ -120,7 +122,7 @@ export class WriteDialog {
     this.withdrawQuestion();
     let request;
     try {
-      request = this.#form.request(this.#idempotencyKey);
+      request = this.#form.request(this.#idempotencyKey, this.#isForced);
     } catch (error) {
       this.say('error', 'Nothing was sent.', explain(error));
       return;
@@ -144,7 +146,7 @@ export class WriteDialog {
     }
     this.#form.onApplied?.();
     this.dialog.close();
-    if (!this.#signal.aborted) this.#form.onDone(reply);
+    if (!this.#signal.aborted) this.#form.onDone(reply, this.#isForced);
   }
 
   /** A second press of Enter must not confirm what the user has not seen yet. */
@@ -159,6 +161,18 @@ export class WriteDialog {
     this.submit.setAttribute('aria-disabled', String(isBusy));
     // Only the very same request may follow an unknown outcome.
     this.fields.disabled = isBusy || this.#unsettledLabel !== null;
+  }
+
+  /** @param {ApiError} error */
+  #askToForce(error) {
+    const onclick = () => {
+      this.#isForced = true;
+      this.refresh();
+      void this.#send();
+    };
+    fill(this.#message);
+    this.ask('Only a backup could bring these keys back.', explain(error),
+      h('button', { type: 'button', class: 'button small danger', onclick }, 'Delete for good'));
   }
 
   /** @param {unknown} error */
@@ -178,6 +192,10 @@ export class WriteDialog {
     if (this.#unsettledLabel !== null) fill(this.submit, this.#unsettledLabel);
     this.#unsettledLabel = null;
     this.#form.onRefused?.();
+    if (error instanceof ApiError && error.code === 'not_undoable') {
+      this.#askToForce(error);
+      return;
+    }
     if (!isConflict) {
       this.say('error', 'Nothing was changed.', explain(error));
       return;

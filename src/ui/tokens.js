@@ -54,6 +54,7 @@ function openCreate() {
   const name = h('input', { class: 'input mono', required: true, autocomplete: 'off', spellcheck: 'false' });
   const [read, write] = [0, 1].map(() => h('textarea', { class: 'input mono', rows: 2, spellcheck: 'false' }));
   const [monitor, admin, httpsOnly] = ['Monitor', 'Admin', 'HTTPS only'].map(checkbox);
+  const partial = checkbox('Allow partial prefixes: web also covers webshop');
   /** @type {Set<string>} the names of attempts with an unknown outcome */
   const unsettled = new Set();
   return confirmAction({
@@ -64,8 +65,9 @@ function openCreate() {
       h('div', { class: 'field' },
         h('div', { class: 'field-pair' },
           h('label', { class: 'field' }, 'Read', read), h('label', { class: 'field' }, 'Read and write', write)),
-        h('p', { class: 'hint' }, 'One key prefix a line. End it with /, because web also covers webshop. ',
-          h('code', {}, ALL_KEYS), ' covers all keys.')),
+        h('p', { class: 'hint' }, 'One key prefix a line, such as web/. ',
+          h('code', {}, ALL_KEYS), ' covers all keys.'),
+        partial.element),
       h('div', { class: 'field' },
         h('div', { class: 'row' }, monitor.element, admin.element, httpsOnly.element),
         h('p', { class: 'hint' }, 'Monitor reads the status and the metrics. Admin may do everything. ',
@@ -75,14 +77,16 @@ function openCreate() {
       if (!NAME.test(name.value.trim())) {
         throw new Error('A name has up to 64 letters, digits and ._@-, and begins with a letter or digit.');
       }
+      const grants = { read: parsePrefixes(read.value), write: parsePrefixes(write.value) };
+      const isAll = Object.values(grants).flat().includes('');
+      const query = [isAll && 'all', partial.input.checked && 'partial'].filter(Boolean).join('&');
       const body = JSON.stringify({
-        read: parsePrefixes(read.value),
-        write: parsePrefixes(write.value),
+        ...grants,
         monitor: monitor.input.checked || undefined,
         admin: admin.input.checked || undefined,
         https_only: httpsOnly.input.checked || undefined,
       });
-      return { method: 'PUT', path: pathOf(name.value.trim()), body };
+      return { method: 'PUT', path: pathOf(name.value.trim()) + (query && `?${query}`), body };
     },
     run: async (request, signal) => {
       const created = /** @type {{name: string, token: string}} */ (json(await send(request, { signal })));
