@@ -21,8 +21,8 @@ insecure: false
 etcd: false
 
 # Tokens by user name. Each has the rights of `consens token add`: read, write, monitor, admin and
-# httpsOnly. The token is the key `token` of the Secret that existingSecret names, or else of the
-# generated Secret NAME-token-USER.
+# httpsOnly, and its options partial and all. The token is the key `token` of the Secret that
+# existingSecret names, or else of the generated Secret NAME-token-USER.
 tokens: {}
 #  app:
 #    read: [config/]

@@ -32,7 +32,7 @@ def trust_cluster(program, config):
 
 def add_token(program, config):
     """A user of the replicated state, not root: no fault may make a node forget or refuse it."""
-    token = _output(program, config, "token", "add", "chaos", "--write", "", "--monitor",
+    token = _output(program, config, "token", "add", "chaos", "--write", "", "--all", "--monitor",
                     "--admin")
     headers["Authorization"] = "Bearer " + token
 

@@ -129,7 +129,7 @@ async function lock(client: Client) {
 async function main() {
     for (const client of [withOpenapiFetch(), withCodegen()]) {
         for (const part of [putAndGet, listInPages, count, lock]) await part(client);
-        await fetch(`${url}/-/txn`, { method: 'POST', headers, body: '{"then": [["clear", ""]]}' });
+        await fetch(`${url}/-/txn`, { method: 'POST', headers, body: '{"then": [["clear", "", {"all": true}]]}' });
     }
     console.log('done');
 }

@@ -17,7 +17,7 @@ async function openAsAdmin(rig, cluster, fragment) {
 }
 
 test('admin: a token is created with its rights, shown once, and revoked', async (rig) => {
-    rig.allow(/status of 401/);
+    rig.allow(/status of 40[01]/);
     const cluster = await rig.sharedCluster({ nodes: 1, secure: true });
     const [node] = cluster.nodes;
     const page = await openAsAdmin(rig, cluster, '#/tokens');
@@ -30,14 +30,17 @@ test('admin: a token is created with its rights, shown once, and revoked', async
     await page.getByText(/A name has up to 64.*Nothing was sent/).waitFor();
     await dialog(page).getByLabel('Name').fill('web@shop');
     await page.getByLabel('Read', { exact: true }).fill('shared/\n\n\\xff/\n');
-    await page.getByLabel('Read and write').fill('web/');
+    await page.getByLabel('Read and write').fill('web');
+    await button(page, 'Create').click();
+    await page.getByText(/does not end in.*Nothing was changed/).waitFor();
+    await page.getByLabel('Allow partial prefixes').check();
     await dialog(page).getByLabel('Monitor').check();
     await screenshot(page, 'token-new');
     await button(page, 'Create').click();
     const token = await page.getByRole('group', { name: 'The new token' }).locator('code').textContent();
     const { read, write, monitor, admin } = (await node.must('GET', '/-/whoami', { token })).json();
     assert.deepEqual([new Set(read), write, monitor, admin],
-        [new Set(['shared/', { base64: '/y8=' }]), ['web/'], true, false]);
+        [new Set(['shared/', { base64: '/y8=' }]), ['web'], true, false]);
     await page.keyboard.press('Escape');
     await button(page, 'Done').click();
     await button(page, 'Revoke web@shop').click();

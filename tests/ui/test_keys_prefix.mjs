@@ -118,13 +118,36 @@ test('prefix: a deletion shows the command that undoes it', async (rig) => {
     }
 });
 
+test('prefix: a deletion that the history cannot hold asks first', async (rig) => {
+    const { nodes: [node] } = await rig.cluster({ nodes: 1, env: { CONSENS_LIMITS_HISTORY: '8M' } });
+    const body = Buffer.alloc(1024 * 1024);
+    await node.must('PUT', '/owner');
+    for (let i = 0; i < 9; i++) {
+        await node.must('PUT', `/large/${i}`, { body });
+        await node.must('PUT', `/owned/${i}?owner=owner`, { body });
+    }
+    rig.allow(/status of 409/);
+    const cases = [['prefix=large/', 'Delete prefix', 'Delete 9 keys', 'large/'], ['key=owner', 'Delete', 'Delete', 'owned/']];
+    for (const [query, opener, submit, prefix] of cases) {
+        const page = await rig.open(node, `#/keys?${query}`);
+        await button(page, opener).click();
+        await button(dialog(page), submit).click();
+        await page.getByText(/Only a backup could bring these keys back.*has room for/).waitFor();
+        await screenshot(page, 'not-undoable');
+        assert.equal(await count(node, prefix), 9);
+        await confirm(page, 'Delete for good');
+        assert.equal(await count(node, prefix), 0);
+    }
+});
+
 test('prefix: a token exports what it may read, and deletes only what it may write', async (rig) => {
     const cluster = await rig.sharedCluster({ nodes: 1, secure: true });
     const [node] = cluster.nodes;
     for (const key of ['p-ro/a', 'p-ro/%FF%FFa', 'p-ro0']) await node.must('PUT', `/${key}`);
     const page = await rig.open(node, '#/keys?prefix=p-ro/');
-    rig.allow(/status of 401/);
-    await page.getByLabel('Token').fill(await cluster.addToken('prefix', '--read', 'p-ro/', '--write', 'p-ro/a'));
+    rig.allow(/status of 40[01]/);
+    const token = await cluster.addToken('prefix', '--read', 'p-ro/', '--write', 'p-ro/a', '--partial');
+    await page.getByLabel('Token').fill(token);
     await page.keyboard.press('Enter');
     await button(page, 'Export').click();
     await page.getByText('Exported 2 keys').waitFor();
@@ -134,6 +157,9 @@ test('prefix: a token exports what it may read, and deletes only what it may wri
     await button(page, 'Delete prefix').click();
     await page.getByText('it also matches longer names').waitFor();
     await page.getByText('keys that this token cannot read').waitFor();
+    await button(page, 'Delete 1 key').click();
+    await page.getByText(/Nothing was changed.*does not end in/).waitFor();
+    await page.getByLabel('Allow a partial prefix').check();
     await button(page, 'Delete 1 key').click();
     await confirm(page, 'Close');
     assert.equal(await count(node, 'p-ro/'), 1);

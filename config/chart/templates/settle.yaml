@@ -35,7 +35,7 @@ spec:
         {{- range $right := list "read" "write" }}
         {{- range get $token $right | default list }}{{ $args = concat $args (list (print "--" $right) (replace "$" "$$" .)) }}{{ end }}
         {{- end }}
-        {{- range $right := list "monitor" "admin" "httpsOnly" }}
+        {{- range $right := list "monitor" "admin" "httpsOnly" "partial" "all" }}
         {{- if get $token $right }}{{ $args = append $args (print "--" (kebabcase $right)) }}{{ end }}
         {{- end }}
         - name: token-{{ $user }}

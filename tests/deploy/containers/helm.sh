@@ -224,7 +224,7 @@ part_rescue() {
     follow 'recover='
     settles 'that value gives three voters' 3
     is 'with the last write' newer "$(client app/greeting)"
-    upgrade --set "recover=$NODE:$CLUSTER_ID:,tokens.app.read={other}"
+    upgrade --set "recover=$NODE:$CLUSTER_ID:,tokens.app.read={other},tokens.app.partial=true"
     is 'while it is left in place, the rights of a token can change' 'not found' "$(client other)"
     upgrade --set podSecurityContext.runAsUser=1234
     settles 'it can be removed, and the user ID can change' 3

@@ -16,9 +16,9 @@ gives() {
     echo "$out" >>printed
     like "${*/cs1_*/TOKEN}" "^$code: .*$pattern" "$got: ${out//$'\n'/ }"
 }
-add() { "$consens" token add "$@" --config consens.cfg; }
+add() { "$consens" token add "$@" --partial --config consens.cfg; }
 whoami() { "$consens" whoami --endpoints "$(url 0)" --token-file "$@"; }
-http() { as_root -w '%{http_code}' -XPUT "$(url 0)/-/tokens/$1" -d "$2"; }
+http() { as_root -w '%{http_code}' -XPUT "$(url 0)/-/tokens/$1?partial" -d "$2"; }
 
 for name in a b c d; do env -i "$consens" token new >$name; done
 like 'a token needs no node and no settings' '^cs1_[0-9a-f]{64}_0{64}$' "$(cat a)"

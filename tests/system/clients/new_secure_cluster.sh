@@ -8,7 +8,7 @@ unset CONSENS_ENDPOINTS
 cd "$work" || exit 1
 root() { "$consens" "$@" --config consens.cfg >/dev/null; }
 fill() { # color; a page of the export exceeds a pipe's buffer
-    root token add app --from app.token --read color
+    root token add app --from app.token --read color --partial
     root put color --text "$1"
     seq 1100 | sed "s/.*/{\"key\":\"k&\",\"value\":\"$1$(printf %02000d 0)\"}/" | root import
 }

@@ -140,20 +140,20 @@ load() {
     "$loadtest" --quiet --warmup 0 --duration 200ms --timeout 20s --mix put,get --clients 2 \
         --keys 4 --json - "$@"
 }
-root token add load --write bench- >load.token
+root token add load --write bench- --partial >load.token
 gives '[03]' '"failed":0' load --preload --endpoints "${endpoints[0]}" --token-file load.token
-gives 0 '4$' root clear bench-
+gives 0 '4$' root clear bench- --partial
 gives '[03]' '"failed":0' load --preload --endpoints "${urls[0]}" --token-file load.token --ca ca.pem \
     --value-size 70000
-gives 0 '4$' root clear bench-
+gives 0 '4$' root clear bench- --partial
 watched=(--protocol grpc --endpoints "https://$(etcd_address 0)" --ca ca.pem --mix put --watchers 2 --duration 1s --rate 50)
 gives '[03]' '"failed":0' load "${watched[@]}" --preload --token-file load.token
-gives 0 '4$' root clear bench-
+gives 0 '4$' root clear bench- --partial
 gives 3 '"failed":[1-9]' load "${watched[@]}"
 # This token may write the keys, but not watch their whole prefix.
-root token add narrow --write bench-0 >narrow.token
+root token add narrow --write bench-0 --partial >narrow.token
 gives 3 'could not preload' load "${watched[@]}" --preload --token-file narrow.token
-gives 0 '\b0$' root clear bench-
+gives 0 '\b0$' root clear bench- --partial
 gives 3 'TLS handshake failed' load --preload --endpoints "${urls[0]}" --token-file load.token \
     --ca other/ca.pem
 gives 2 'needs https://' load --endpoints "${urls[0]/https/http}" --token-file load.token

@@ -12,7 +12,7 @@ consens init "127.0.0.1:${ports[0]}" --data "$work/data" >out 2>&1
 spawn_node 0 env CONSENS_LOG_SEGMENT=40M "$consens" server --config consens.cfg --node n1
 consens ready --config consens.cfg --node n1 --wait 30s
 is 'the node is ready' 0 $?
-consens token add reader --read '' --config consens.cfg >reader.token 2>out
+consens token add reader --read '' --all --config consens.cfg >reader.token 2>out
 export CONSENS_ENDPOINTS=$node CONSENS_SECRET=$work/secret
 
 for key in '~root' '=ls'; do # the only key, for an empty word

@@ -51,7 +51,7 @@ start_all
 until_true 30 all_ready
 monitor=$("$consens" token add prom --monitor --config consens.cfg 2>/dev/null)
 echo "$monitor" >token
-plain=$("$consens" token add web --write '' --config consens.cfg 2>/dev/null)
+plain=$("$consens" token add web --write '' --all --config consens.cfg 2>/dev/null)
 leader=$(find_leader)
 last=$(((leader + 1) % 3))
 other=$(((leader + 2) % 3))

@@ -168,7 +168,7 @@ is 'neither leaves a file' '' "$(find . -maxdepth 1 -name other.db -o -name '*.p
 . "$here/lib_secure.sh"
 secure_etcd_cluster 1
 add() { as_root -f -XPUT "$(url 0)/-/tokens/$1" -d "$2"; }
-add_first() { web=$(add web '{"write":[""]}'); }
+add_first() { web=$(add 'web?all' '{"write":[""]}'); }
 until_true 30 add_first
 admin=$(add admin '{"admin":true}')
 save_as() { ctl "https://$(etcd_address 0)" --cacert ca.pem --user "$1" snapshot save "$2" | tail -n 1; }

@@ -30,7 +30,7 @@ refused put '{"key":"k","value":"v","if_revision":0}' precondition_failed 'the k
 refused 'put?ttl=5s' '{"key":"k","value":"v"}' malformed 'belongs in the JSON body'
 refused put '"v"' malformed 'must be a JSON object'
 refused put/k '{"value":"v"}' malformed 'the verbs are get, put'
-refused clear '{"prefix":""}' malformed 'missing or empty'
+refused clear '{"prefix":""}' malformed 'add the option all'
 refused lock '{"key":"l"}' malformed 'needs ttl_ms or owner'
 refused lock '{"key":"l","ttl_ms":1000,"wait_ms":5}' malformed 'belong in the query'
 refused unlock '{"key":"k"}' malformed 'token is missing'
@@ -40,8 +40,8 @@ like "a condition in a header is not ignored" 'belongs in the JSON body' \
     "$(call delete '{"key":"k"}' -H 'If-Match: "7"')"
 is "none of these has written" '{"value":"v"} 1' "$(get 0 k) $(field 0 revision)"
 
-like "null, false, 0 and an empty string leave options unset" '"updated"' \
-    "$(call put '{"key":"k","value":"","fence":null,"if_absent":false,"ttl_ms":0,"owner":"","if_revision":null}')"
+like "null and false leave options unset" '"updated"' \
+    "$(call put '{"key":"k","value":"","fence":null,"if_absent":false,"ttl_ms":null,"owner":null,"if_revision":null}')"
 like "a large amount is a string" '"value":"-9223372036854775807"' "$(call incr '{"key":"n","by":"-9223372036854775807"}')"
 like "a long poll ends without the value" '^\{"status":"not_modified","revision":2,[^}]*"version":2,"store_revision":3\}$' \
     "$(call 'get?wait=10ms' '{"key":"k","unless_revision":2}')"

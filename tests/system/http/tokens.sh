@@ -44,7 +44,7 @@ is "the deleted token was one, and is refused" "cs1_ 401" \
 
 add_token() { as_root -f "$node/-/tokens/$1" -d "$2"; }
 none=$(add_token none '{"write":["other/"]}')
-reader=$(add_token reader '{"read":[""]}')
+reader=$(add_token 'reader?all' '{"read":[""]}')
 writer=$(add_token writer '{"write":["a/"]}')
 monitor=$(add_token monitor '{"monitor":true}')
 admin=$(add_token admin '{"admin":true}')

@@ -142,7 +142,7 @@ class Node(Nodes):
 @functools.cache
 def curve_tokens():
     as_root = ["--secret", "secret", "--endpoints", f"tcp://{HERE}:{Node.client_port}"]
-    return {user: [run("token", "add", user, "--read", "", *as_root)] for user in USERS[1:]}
+    return {user: [run("token", "add", user, "--read", "", "--all", *as_root)] for user in USERS[1:]}
 
 
 @functools.cache

@@ -108,7 +108,7 @@ def revoked_lease(number):
 
 
 def add_token(number):
-    return ask(WRITER, "PUT", f"/-/tokens/t{number}", '{"read": [""]}')[2].decode().strip()
+    return ask(WRITER, "PUT", f"/-/tokens/t{number}?all", '{"read": [""]}')[2].decode().strip()
 
 
 def new_token(number):

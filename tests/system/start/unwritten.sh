@@ -17,7 +17,7 @@ for i in "${!names[@]}"; do serve "$i" "${names[$i]}" "apart-$i"; done
 until_true 60 all_ready
 ask 0 ls
 for i in 2 3; do ask $i put key value; done
-ask 2 clear key
+ask 2 clear key --partial
 # A backup moves the state into a snapshot.
 for i in 1 2 5; do ask $i snapshot save "backup-$i"; done
 kill_nine 3

@@ -51,7 +51,7 @@ like 'a typing error gives the only warning' '^[^ ]* warn .*did you mean CONSENS
 is 'put needs only the environment' created "$("$consens" put a 1)"
 is 'or --secret' 1 "$(CONSENS_SECRET='' "$consens" get a --secret secret)"
 is 'which a job inherits' 1 "$(CONSENS_SECRET='' "$consens" lock l --secret secret -- "$consens" get a)"
-token=$("$consens" token add reader --read a 2>/dev/null)
+token=$("$consens" token add reader --read a --partial 2>/dev/null)
 like 'a token wins over the secret' 'takes precedence over the secret' "$(CONSENS_TOKEN=$token said "$consens" put a 2)"
 is 'the CA file fits' 1 "$(curl -sS --cacert ca.pem --oauth2-bearer "$token" "https://$CONSENS_HTTP/a")"
 stop 0
