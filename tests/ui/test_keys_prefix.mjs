@@ -119,7 +119,7 @@ test('prefix: a deletion shows the command that undoes it', async (rig) => {
 });
 
 test('prefix: a deletion that the history cannot hold asks first', async (rig) => {
-    const { nodes: [node] } = await rig.cluster({ nodes: 1, env: { CONSENS_LIMITS_HISTORY: '8M' } });
+    const { nodes: [node] } = await rig.cluster({ nodes: 1, settings: 'server\n    limits\n        history = 8M' });
     const body = Buffer.alloc(1024 * 1024);
     await node.must('PUT', '/owner');
     for (let i = 0; i < 9; i++) {
