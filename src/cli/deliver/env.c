@@ -144,7 +144,7 @@ static int supervise(struct env *env)
             is_in_foreground()) { // the program may have turned the echo off
             (void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
         }
-        if (job->stop_signal == 0) {
+        if (job->stop_signal == 0 && !job->has_survivor) { // never two programs at once
             start(env);
         }
     }

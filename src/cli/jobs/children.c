@@ -41,10 +41,19 @@ static bool is_same_name(const char *one, const char *other)
     return strncmp(one, other, bytes + 1) == 0;
 }
 
-/* Returns the environment with these variables added or replaced. The caller frees the array, but
- * not the strings. */
-static char **environment_with(const char *const *variables)
+static bool is_credential(const char *variable)
 {
+    return is_same_name("CONSENS_TOKEN=", variable) ||
+           is_same_name("CONSENS_USER=", variable) ||
+           is_same_name("CONSENS_PASSWORD=", variable) ||
+           is_same_name("CONSENS_SECRET=", variable);
+}
+
+/* Returns the environment with the child's variables added or replaced. The caller frees the array,
+ * but not the strings. */
+static char **environment_of(const struct child *child)
+{
+    const char *const *variables = child->variables;
     size_t count = 0;
     size_t added = 0;
     while (environ[count] != NULL) {
@@ -56,7 +65,7 @@ static char **environment_with(const char *const *variables)
     char **all = alloc_zeroed(count + added + 1, sizeof *all);
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
-        bool is_replaced = false;
+        bool is_replaced = child->hides_credentials && is_credential(environ[i]);
         for (size_t k = 0; k < added; k++) {
             is_replaced = is_replaced || is_same_name(variables[k], environ[i]);
         }
@@ -123,7 +132,7 @@ exec_child(const struct child *child, char **environment, pid_t parent)
 
 pid_t child_start(const struct child *child)
 {
-    char **environment = environment_with(child->variables);
+    char **environment = environment_of(child);
     pid_t parent = getpid();
     (void)fflush(NULL);        // the child would print buffered output again
     int barrier[2] = {-1, -1}; // the child blocks until this pipe is closed
@@ -150,7 +159,7 @@ pid_t child_start(const struct child *child)
 
 void child_become(const struct child *child)
 {
-    exec_child(child, environment_with(child->variables), getppid());
+    exec_child(child, environment_of(child), getppid());
 }
 
 int child_input(const void *data, size_t bytes)
@@ -259,29 +268,29 @@ static bool has_marked_parent(const struct process *process,
     return is_descendant;
 }
 
-bool children_signal(int number)
+pid_t children_signal(int number)
 {
     struct cs_buffer buffer = {0};
     size_t count = read_processes(&buffer);
     struct process *all = (void *)buffer.data;
     pid_t self = getpid();
     bool has_changed = count > 0;
-    bool has_any = false;
+    pid_t named = 0;
     while (has_changed) { // each pass may reveal another generation
         has_changed = false;
         for (size_t i = 0; i < count; i++) {
             if (!all[i].is_descendant && has_marked_parent(&all[i], all, count, self)) {
                 all[i].is_descendant = true;
                 has_changed = true;
-                has_any = true;
             }
         }
     }
     for (size_t i = 0; i < count; i++) {
-        if (all[i].is_descendant) {
-            (void)kill(all[i].pid, number);
+        if (all[i].is_descendant &&
+            ((kill(all[i].pid, number) != 0 && errno == EPERM) || named == 0)) {
+            named = all[i].pid;
         }
     }
     buffer_fini(&buffer);
-    return has_any;
+    return named;
 }

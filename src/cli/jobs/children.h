@@ -17,6 +17,7 @@ struct child {
     const char *const *variables; // additional "NAME=value"; NULL-terminated
     int input;                    // becomes the child's stdin; -1: inherited
     const sigset_t *mask;         // the child's signal mask; NULL: inherited
+    bool hides_credentials;       // it does not inherit the token, password or secret
     bool dies_with_parent;        // killed when the calling thread exits
     bool detaches_parent;         // the caller enters a new session before the child runs
 };
@@ -36,7 +37,8 @@ int child_exit_code(int status);
 void children_adopt(void);
 /* Stops adopting. Processes that were already adopted remain children. */
 void children_disown(void);
-/* Sends the signal to all descendants. False: there are none. */
-bool children_signal(int number);
+/* Sends the signal to all descendants. Returns one of them, preferably one that this user may not
+ * signal, or 0 if there are none. */
+pid_t children_signal(int number);
 
 #endif

@@ -7,6 +7,7 @@
 #include "fs/files.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -176,7 +177,10 @@ bool job_start(struct child_job *job, struct child *child)
     (void)close(ends[1]);
     job->code = CLI_OS_ERROR;
     job->killed_by = 0;
+    job->command = child->command;
     job->has_ended = false;
+    job->has_survivor = false;
+    job->has_named_survivor = false;
     job->is_interrupted = false;
     job->is_overdue = false;
     return job_is_running(job);
@@ -189,7 +193,10 @@ bool job_is_running(const struct child_job *job)
 
 void job_describe_failure(const struct child_job *job, struct error *out)
 {
-    if (job->is_overdue) {
+    if (job->has_survivor) {
+        error_add(out, "%sleft a process that cannot be killed",
+                  job->is_overdue ? "did not finish in time, and " : "");
+    } else if (job->is_overdue) {
         error_add(out, "did not finish in time, and was terminated");
     } else if (job->killed_by != 0) {
         error_add(out, "was killed by signal %d", job->killed_by);
@@ -205,8 +212,39 @@ void job_end(struct child_job *job, uint64_t grace_ms)
                                                   .kill_ms = clock_boot_ms() + grace_ms});
 }
 
+/*
+ * A shell or a debugger gives the terminal to a process group of its own, and cannot return it if
+ * it is killed. A group that still has processes, such as that of the user's shell, keeps it.
+ */
+static void reclaim_terminal(void)
+{
+    int terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    pid_t group = terminal >= 0 ? tcgetpgrp(terminal) : -1;
+    if (group > 1 && kill(-group, 0) != 0 && errno == ESRCH) {
+        sigset_t stop; // would stop this process, which is in the background
+        sigset_t old_mask;
+        (void)sigemptyset(&stop);
+        (void)sigaddset(&stop, SIGTTOU);
+        (void)pthread_sigmask(SIG_BLOCK, &stop, &old_mask);
+        (void)tcsetpgrp(terminal, getpgrp());
+        (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+    }
+    (void)close(terminal);
+}
+
+static void name_survivor(struct child_job *job, pid_t pid)
+{
+    job->has_named_survivor = true;
+    log_message("consens %s: SIGKILL has not ended process %d of the command, which may "
+                "belong to another user or hang in the kernel; %s",
+                job->command, (int)pid,
+                job->awaits_survivors ? "waiting until it exits, or you end it"
+                                      : "it still runs, so end it yourself");
+}
+
 static void forget_subreaper(struct child_job *job)
 {
+    reclaim_terminal();
     children_disown();
     (void)close(job->socket);
     job->socket = -1;
@@ -226,13 +264,19 @@ static void reap_subreaper(struct child_job *job)
 {
     int code = child_wait(job->subreaper);
     if (code != CLI_OK && code != CLI_OS_ERROR) {
-        job->code = code;
         job->killed_by = SIGKILL;
-        while (children_signal(SIGKILL)) {
+        uint64_t end_ms = clock_boot_ms() + SUBREAPER_SURVIVAL_MS;
+        pid_t left = 0;
+        while ((left = children_signal(SIGKILL)) != 0 && !job->has_survivor) {
+            if (clock_boot_ms() >= end_ms && !job->has_named_survivor) {
+                name_survivor(job, left);
+            }
+            job->has_survivor = job->has_named_survivor && !job->awaits_survivors;
             (void)poll(NULL, 0, KILL_INTERVAL_MS);
             while (waitpid(-1, NULL, WNOHANG) > 0) {
             }
         }
+        job->code = job->has_survivor ? CLI_OS_ERROR : code;
     }
     forget_subreaper(job);
 }
@@ -248,9 +292,13 @@ static void receive_report(struct child_job *job)
         return; // includes ECONNRESET: the subreaper exited with a request unread
     }
     handle_signals(job); // a signal to the process group may have killed the command
+    job->is_overdue = report.is_overdue != 0;
+    if (report.has_survivor) {
+        name_survivor(job, report.survivor);
+        return;
+    }
     job->code = child_exit_code(report.status);
     job->killed_by = WIFSIGNALED(report.status) ? WTERMSIG(report.status) : 0;
-    job->is_overdue = report.is_overdue != 0;
     job->has_ended = true;
     if (WIFEXITED(report.status) && !job->is_interrupted && !job->is_overdue) {
         dismiss_subreaper(job);
@@ -264,6 +312,12 @@ bool job_wait(struct child_job *job, int file, short events, int wait_ms)
     struct pollfd polled[] = {{.fd = file, .events = events},
                               {.fd = job->socket, .events = POLLIN},
                               {.fd = job->signals, .events = POLLIN}};
+    if (job_is_running(job) && job->has_named_survivor && !job->awaits_survivors) {
+        job->has_survivor = true;
+        job->code = CLI_OS_ERROR;
+        dismiss_subreaper(job);
+        return false;
+    }
     (void)poll(polled, 3, wait_ms);
     handle_signals(job);
     if (polled[1].revents != 0) {

@@ -6,6 +6,9 @@
  * daemons then keep running. In every other case the job lasts until all its processes have exited:
  * they receive SIGTERM, and SIGKILL after `grace_ms`.
  *
+ * A process that outlasts SIGKILL by 5 s is a survivor. It is named on stderr, and the job ends
+ * without it, unless the caller `awaits_survivors`.
+ *
  * Thread: main only, except for job_wake() and its callback.
  */
 #ifndef CONSENS_CLI_JOBS_JOB_H
@@ -19,18 +22,22 @@
 enum { JOB_GRACE_MS = 5000 };
 
 struct child_job {
-    int signal;        // the last signal received, even between commands; 0: none
-    int stop_signal;   // the last SIGTERM, SIGINT or SIGQUIT among them
-    int code;          // exit code of the last command
-    int killed_by;     // the signal that ended it; 0: it exited
-    uint64_t grace_ms; // JOB_GRACE_MS, unless the caller changes it
-    bool is_overdue;   // the command was terminated at its deadline
-    bool has_ended;    // the command has, although its descendants may still run
-    sigset_t old_mask; // the signal mask before job_open()
+    int signal;            // the last signal received, even between commands; 0: none
+    int stop_signal;       // the last SIGTERM, SIGINT or SIGQUIT among them
+    int code;              // exit code of the last command
+    int killed_by;         // the signal that ended it; 0: it exited
+    uint64_t grace_ms;     // JOB_GRACE_MS, unless the caller changes it
+    bool is_overdue;       // the command was terminated at its deadline
+    bool has_ended;        // the command has, although its descendants may still run
+    bool has_survivor;     // the last job has left one; `code` is then CLI_OS_ERROR
+    bool awaits_survivors; // set by the caller, as long as it holds a lock for the job
+    sigset_t old_mask;     // the signal mask before job_open()
     // Private:
+    const char *command;
     int signals; // signalfd
     int socket;  // to the subreaper; -1: no job runs
     pid_t subreaper;
+    bool has_named_survivor;
     bool is_interrupted; // the command cannot end normally
     struct subreaper_request deadline;
 };

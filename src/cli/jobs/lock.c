@@ -453,6 +453,7 @@ static bool start(struct lock *lock)
 static int hold(struct lock *lock)
 {
     struct child_job *job = &lock->job;
+    job->awaits_survivors = true; // they must not run beside the next holder
     watch_key(lock);
     while (job_is_running(job) && lock->state == HELD) {
         (void)job_wait(job, -1, 0, poll_ms_of(lock));
@@ -465,6 +466,7 @@ static int hold(struct lock *lock)
     if (lock->state == HELD) {
         return job->code;
     }
+    job->awaits_survivors = false;  // waiting protects nobody once the lock is lost
     if (lock->state != UNRENEWED) { // otherwise the subreaper's deadline has passed
         job_end(job, LOST_GRACE_MS);
     }

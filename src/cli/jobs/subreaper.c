@@ -14,6 +14,7 @@
 enum {
     POLL_MAX_MS = 250,     // poll() does not count time spent in suspend
     KILL_INTERVAL_MS = 20, // SIGKILL is repeated, as a process may fork meanwhile
+    SURVIVOR_REPORT_MS = 60 * 1000,
 };
 
 struct subreaper {
@@ -22,7 +23,9 @@ struct subreaper {
     pid_t command;      // 0: it has exited
     struct subreaper_request deadline;
     bool is_overdue;
-    uint64_t kill_ms; // UINT64_MAX: termination has not begun
+    uint64_t kill_ms;   // UINT64_MAX: termination has not begun
+    uint64_t killed_ms; // the first SIGKILL; 0: none
+    uint64_t report_ms; // a survivor is reported no earlier
 };
 
 static void terminate_all(struct subreaper *subreaper, uint64_t kill_ms)
@@ -77,6 +80,28 @@ static bool reap(struct subreaper *subreaper)
     return pid == 0;
 }
 
+/* SIGKILL does not end a process of another user, or one that hangs in the kernel. Returns the time
+ * until the next attempt. */
+static int kill_all(struct subreaper *subreaper, uint64_t now_ms)
+{
+    const struct subreaper_report report = {.is_overdue = subreaper->is_overdue,
+                                            .has_survivor = true,
+                                            .survivor = children_signal(SIGKILL)};
+    subreaper->killed_ms = subreaper->killed_ms != 0 ? subreaper->killed_ms : now_ms;
+    if (now_ms < subreaper->killed_ms + SUBREAPER_SURVIVAL_MS) {
+        return KILL_INTERVAL_MS;
+    }
+    if (subreaper->parent < 0) {
+        _exit(CLI_OK);
+    }
+    if (now_ms >= subreaper->report_ms) {
+        subreaper->report_ms = now_ms + SURVIVOR_REPORT_MS;
+        (void)send(subreaper->parent, &report, sizeof report,
+                   MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+    return POLL_MAX_MS;
+}
+
 /* Sends the signals that are due. Returns the time until the next ones. */
 static int send_due_signals(struct subreaper *subreaper)
 {
@@ -86,8 +111,7 @@ static int send_due_signals(struct subreaper *subreaper)
         terminate_all(subreaper, subreaper->deadline.kill_ms);
     }
     if (now_ms >= subreaper->kill_ms) {
-        (void)children_signal(SIGKILL);
-        return KILL_INTERVAL_MS;
+        return kill_all(subreaper, now_ms);
     }
     bool is_term_next = now_ms < subreaper->deadline.term_ms &&
                         subreaper->deadline.term_ms < subreaper->kill_ms;

@@ -29,13 +29,20 @@ struct subreaper_request {
     uint64_t kill_ms;
 };
 
-struct subreaper_report { // sent once, when the command has exited
-    int status;           // of waitpid()
-    int is_overdue;       // the deadline had passed
+enum {
+    SUBREAPER_SURVIVAL_MS = 5000
+}; // from SIGKILL until a process counts as a survivor
+
+struct
+    subreaper_report { // sent when the command has exited, and each minute for a survivor
+    int status;        // of waitpid()
+    int is_overdue;    // the deadline had passed
+    int has_survivor;  // SIGKILL has not ended the job; `status` is not set
+    pid_t survivor;    // 0: /proc hides it
 };
 
-/* Starts the command, and exits with 0 when no descendant is left. The caller must have blocked all
- * signals. */
+/* Starts the command, and exits with 0 when no descendant is left, or only survivors and no parent.
+ * The caller must have blocked all signals. */
 void subreaper_run(const struct child *child,
                    int parent,
                    const struct subreaper_request *deadline) __attribute__((noreturn));

@@ -51,6 +51,15 @@ soon 'SIGCONT is forwarded' test -e continued
 set_key t/N 1
 is 'a restart restores the modes of the terminal' echo "$(python3 "$here/typist.py" "$consens" env t/ --restart -- sh -c \
     '[ "$N" = 1 ] || exec stty -a; stty -echo; consens put t/N 2; exec sleep 30' </dev/null | grep -oE -- '-?\becho\b')"
+set_key f/N 1
+takes_terminal='[ "$N" = 1 ] || exec python3 -c "import os; print(os.tcgetpgrp(0) == os.getpgrp())"
+    exec python3 -c "import os, signal
+signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+os.setpgid(0, 0)
+os.tcsetpgrp(0, os.getpid())
+os.system(\"consens put f/N 2; exec sleep 30\")"'
+is 'a restart takes the terminal back from the group of a killed program' True \
+    "$(python3 "$here/typist.py" "$consens" env f/ --restart -- sh -c "$takes_terminal" </dev/null | grep -oE 'True|False')"
 background log env t/ --restart -- sh -c 'trap "touch told" TERM; touch up; until [ -e enough ]; do sleep 0.1; done'
 until_true 30 test -e up
 kill -TERM "$job"
