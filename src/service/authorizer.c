@@ -22,6 +22,10 @@ static const char UNKNOWN_ACCOUNT[] =
 static const char RIGHTS_UNDECIDED[] =
     "the user lacks a right on this node, which cannot tell at present whether that is "
     "still so. Nothing was applied; retry, or use another node";
+static const char RIGHTS_UNCONFIRMED[] =
+    "this node cannot confirm with a quorum at present that the caller still has the "
+    "right to this request. Nothing was applied; retry, use another node, or use the "
+    "root token, which needs no confirmation";
 static const char NO_SECRET[] =
     "this cluster has no secret, so it has no users or tokens and everybody has all "
     "rights. consens init creates a secure cluster; secret.md explains how to secure "
@@ -35,8 +39,8 @@ static const char UNKNOWN_NAME[] =
     "the CN of the client certificate is not the name of a user. An administrator "
     "creates that user with consens token add";
 static const char UNDECIDED[] =
-    "this node does not know the credential, and cannot tell at present whether it is "
-    "new. Nothing was applied; retry, or use another node";
+    "this node cannot confirm at present whether the credential is valid: it may be new, "
+    "or revoked. Nothing was applied; retry, or use another node";
 static const char REPLAYING[] =
     "this node has not yet caught up with its cluster, so it does not know the present "
     "keys and rights. Nothing was applied; retry, or use another node";
@@ -111,18 +115,49 @@ static bool await_barrier(struct authorizer *authorizer,
     return copy != NULL;
 }
 
-/* The state machine cannot refuse an order, so its check needs the present accounts. */
-static bool awaits_order(struct authorizer *authorizer,
+/*
+ * True for a request that passes neither the log nor a read barrier on its own, although it has an
+ * effect, or shows the requests of other nodes' callers. A revocation must stop it too (U15).
+ */
+static bool bypasses_log(const struct request *request)
+{
+    uint32_t number = request->command.op.number;
+    return op_row_of(number)->kind == OP_IS_ORDER || number == OP_BRAKE ||
+           number == OP_CALLERS;
+}
+
+/* True once a barrier has passed. Otherwise the request is postponed, or refused. */
+static bool is_confirmed(struct authorizer *authorizer,
                          const struct requester *from,
                          const struct request *request,
                          enum attempt attempt)
 {
-    return op_row_of(request->command.op.number)->kind == OP_IS_ORDER &&
-           (kv_account_count(replica_state(authorizer->replica)) > 0 ||
-            (authorizer->settings->etcd_url != NULL &&
-             authorizer->settings->etcd_url[0] != '\0' &&
-             replica_lag_ms(authorizer->replica) > BEHIND_MS)) &&
-           await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS);
+    if (attempt == ATTEMPT_CONFIRMED) {
+        return true;
+    }
+    if (await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS)) {
+        return false;
+    }
+    enum cs_status status = unavailability_status(
+        unavailability_find(authorizer->replica, UNAVAILABILITY_HOPELESS));
+    authorizer->callers->denials[DENIAL_UNDECIDED]++;
+    if (status != CS_OK && !request_is_local(request)) { // root would fare no better
+        responder_refuse(authorizer->responder, from, status);
+    } else {
+        responder_refuse_text(authorizer->responder, from,
+                              status != CS_OK ? status : CS_TIMED_OUT,
+                              RIGHTS_UNCONFIRMED);
+    }
+    return false;
+}
+
+/* True if another node may have applied an `auth enable` that this one has not. */
+static bool may_miss_auth(const struct authorizer *authorizer)
+{
+    const char *etcd_url = authorizer->settings->etcd_url;
+    return kv_account_count(replica_state(authorizer->replica)) > 0 ||
+           (etcd_url != NULL && etcd_url[0] != '\0' &&
+            replica_lag_ms(authorizer->replica) > BEHIND_MS);
 }
 
 static bool is_for_accounts(const struct postponed_request *copy)
@@ -310,7 +345,8 @@ static bool check_anonymous(struct authorizer *authorizer,
         refuse_stranger(authorizer, from->client, request, DENIAL_MISSING);
         return false;
     }
-    if (awaits_order(authorizer, from, request, attempt)) {
+    if (op_row_of(number)->kind == OP_IS_ORDER && may_miss_auth(authorizer) &&
+        !is_confirmed(authorizer, from, request, attempt)) {
         return false;
     }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
@@ -400,7 +436,10 @@ static bool check_user(struct authorizer *authorizer,
         responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, NO_TOKENS);
         return false;
     }
-    return (user->account == NULL || !awaits_order(authorizer, from, request, attempt)) &&
+    // Root's token is not in the state. Any caller but an admin is refused below.
+    bool must_confirm =
+        bypasses_log(request) && user->is_admin && from->identity.root == 0;
+    return (!must_confirm || is_confirmed(authorizer, from, request, attempt)) &&
            check_rights(authorizer, from, request, user, attempt);
 }
 

@@ -10,6 +10,7 @@
  * A credential that this node's state lacks may be a token that was just created. It is unknown
  * only once a read barrier has passed that began after the request arrived (U2). Likewise,
  * a refusal that depends on accounts is repeated after such a barrier, and only then is final (U9).
+ * An order, a brake and `top` are allowed only after one (U15).
  *
  * Thread: engine only.
  */

@@ -1,13 +1,23 @@
 #include "service/revocation.h"
 
-/* A write in flight, a handover and a change of members may take effect: they get their outcome. */
+/* The node stops repeating the order, but the leader may have it already (U15). */
+static void visit_order(struct responder *responder, struct waiter *waiter)
+{
+    if (callers_has_lost_admin(responder->callers, &waiter->identity)) {
+        responder->callers->denials[DENIAL_REVOKED]++;
+        responder_finish_text(responder, waiter, CS_UNKNOWN, CALLER_DISMISSED);
+    }
+}
+
+/* A write in flight may take effect, so it gets its outcome. */
 static void visit_waiter(struct responder *responder, struct waiter *waiter)
 {
-    if (waiter->state == WAITER_FREE || waiter_has_ordered(waiter) ||
-        (waiter->item != NULL && write_item_is_in_flight(waiter->item))) {
-        return;
+    if (waiter_has_ordered(waiter)) {
+        visit_order(responder, waiter);
+    } else if (waiter->state != WAITER_FREE &&
+               (waiter->item == NULL || !write_item_is_in_flight(waiter->item))) {
+        (void)responder_maybe_end_revoked(responder, waiter);
     }
-    (void)responder_maybe_end_revoked(responder, waiter);
 }
 
 /* The list is rotated, so the sweep needs no pointer to a watcher that may end meanwhile. */

@@ -21,7 +21,8 @@ enum {
     NAME_BYTES = 16,
 };
 
-#define MISSING_KEY "u/none"
+#define MISSING_KEY "u/no ne" // no member can have this name, so an order changes nothing
+#define NO_BRAKE    "{\"caller\": \"nobody\", \"seconds\": 0}"
 
 /* ---- what is sent ---- */
 
@@ -57,6 +58,18 @@ static uint32_t draw_recent(struct world *world)
     return count - 1 - (uint32_t)back;
 }
 
+/* Half of an admin's reads become requests that pass neither the log nor the read path. */
+static void maybe_administer(struct token_call *call)
+{
+    static const uint32_t OPERATIONS[] = {
+        OP_MEMBER_REMOVE, OP_MEMBER_PROMOTE, OP_MEMBER_DEMOTE, OP_LEADER,
+        OP_BRAKE,         OP_CALLERS,        OP_TOKENS,        OP_STATUS};
+    if (call->operation == OP_GET && is_admin(call->caller) && (call->variant & 4) != 0) {
+        call->operation =
+            OPERATIONS[(call->variant >> 8) % (sizeof OPERATIONS / sizeof *OPERATIONS)];
+    }
+}
+
 static struct token_call draw_call(struct world *world)
 {
     static const uint32_t OPERATIONS[] = {OP_TOKEN_ADD, OP_TOKEN_RM, OP_DELETE,
@@ -70,6 +83,7 @@ static struct token_call draw_call(struct world *world)
                                                  sizeof OPERATIONS / sizeof *OPERATIONS)];
         call.caller = draw_recent(world);
         call.target = draw_recent(world);
+        maybe_administer(&call);
     }
     if (call.operation == OP_TOKEN_ADD && tokens->token_count == TOKENS_MAX) {
         call.operation = OP_GET;
@@ -129,6 +143,11 @@ static struct cs_view pack_user(struct world *world, uint32_t token)
     return view_of_buffer(&world->scratch);
 }
 
+static bool is_local_read(const struct token_call *call)
+{
+    return call->operation == OP_GET && (call->variant & 24) == 0;
+}
+
 void tokens_deliver(struct world *world, struct node *node, uint64_t client)
 {
     const struct token_call *call = &world->tokens.calls[client - TOKEN_FIRST_CLIENT];
@@ -143,11 +162,14 @@ void tokens_deliver(struct world *world, struct node *node, uint64_t client)
         .caller = {.kind = uses_key ? CREDENTIAL_KEY : CREDENTIAL_HASH,
                    .credential =
                        view_of(uses_key ? own.key : own.hash, CREDENTIAL_BYTES)},
+        .consistency = is_local_read(call) ? REQUEST_LOCAL : REQUEST_LINEARIZABLE,
         .timeout_ms = TIMEOUT_MS,
     };
     struct command *command = &request.command;
     if (op_changes_users(call->operation)) {
         command->op.key = name_of(call->target, name);
+    } else if (!op_takes(call->operation, TAKES_KEY)) {
+        command->op.key = view_of(NULL, 0);
     }
     if (call->operation == OP_TOKEN_ADD) {
         command->op.value = pack_user(world, call->target);
@@ -157,6 +179,8 @@ void tokens_deliver(struct world *world, struct node *node, uint64_t client)
         request.wait_ms = WAIT_MS;
     } else if (call->operation == OP_WATCH) {
         command->op.key = view_of_text("k");
+    } else if (call->operation == OP_BRAKE) {
+        command->op.value = view_of_text(NO_BRAKE);
     }
     TRACE(world, node, "call %llu of t%u: %s %.*s",
           (unsigned long long)(client - TOKEN_FIRST_CLIENT), call->caller,
@@ -196,8 +220,10 @@ static void judge_served(struct world *world, const struct node *node, uint32_t 
         return;
     }
     const struct sim_token *token = &world->tokens.tokens[call->caller];
-    // A watch, like a local read, may be served by a node that lags.
-    if (call->operation != OP_WATCH && is_before(token->removed_at, index)) {
+    // A node that lags may show its status, and a state from before the revocation.
+    bool may_lag = call->operation == OP_WATCH || call->operation == OP_STATUS ||
+                   is_local_read(call);
+    if (!may_lag && is_before(token->removed_at, index)) {
         fail(world, node, "I23", index,
              "it is served after its revocation was acknowledged");
     } else if (kv_user_by_name(replica_state(node->replica),
@@ -241,6 +267,14 @@ static void note_change(struct world *world,
     }
 }
 
+/* An order names no member. Only a request that has passed the check of its caller is told that. */
+static bool is_served(const struct token_call *call, enum cs_status status)
+{
+    return status == CS_OK || status == CS_CREATED || status == CS_DELETED ||
+           status == CS_NOT_FOUND ||
+           (call->operation == OP_LEADER && status == CS_MALFORMED);
+}
+
 void tokens_take_response(struct world *world,
                           struct node *node,
                           uint64_t client,
@@ -255,7 +289,7 @@ void tokens_take_response(struct world *world,
         fail(world, node, "answer", index, "it gets a second response");
     }
     call->is_answered = true;
-    if (status == CS_CREATED || status == CS_DELETED || status == CS_NOT_FOUND) {
+    if (is_served(call, status)) {
         judge_served(world, node, index);
     } else if (status == CS_UNAUTHORIZED) {
         judge_unauthorized(world, node, index);

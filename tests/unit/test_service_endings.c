@@ -125,9 +125,15 @@ static struct request pending_watch(void)
     return request;
 }
 
+static bool is_no_note(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    return frame->kind != WIRE_RENEWED;
+}
+
 static struct request top(void)
 {
-    secure_cut_follower(true);
+    secure.nodes->filter = is_no_note;
     return accounts_request(accounts_root, OP_CALLERS, "");
 }
 

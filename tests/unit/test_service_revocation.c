@@ -151,15 +151,97 @@ static void a_write_in_flight_gets_its_outcome_but_does_not_wait(void **state)
     assert_revoked(lock);
 }
 
-static void a_transfer_of_leadership_gets_its_outcome(void **state)
+static const char *name_at(uint32_t seat)
+{
+    return replica_own_name(secure.nodes->node[seat].replica);
+}
+
+static struct request brake(const char *name)
+{
+    struct request request = secure_request(name, OP_BRAKE, "");
+    request.command.op.value =
+        view_of_text("{\"caller\": \"web\", \"rate\": 0, \"seconds\": 900}");
+    return request;
+}
+
+static void a_lagging_node_takes_no_order_of_a_removed_admin(void **state)
 {
     (void)state;
-    const char *heir = replica_own_name(secure.nodes->node[secure.follower].replica);
-    uint64_t order = secure_send(secure.leader, secure_request("root", OP_LEADER, heir));
-    nodes_flush(secure.nodes, secure.leader);
-    secure_set_roots("root2", NULL);
-    nodes_flush(secure.nodes, secure.leader);
-    secure_await(order, CS_OK, "is now the leader");
+    const char *own = name_at(secure.follower);
+    secure_add("ops", "{'admin':true}");
+    nodes_run(secure.nodes, 20);
+    secure_cut_follower(true);
+    secure_remove("ops");
+    const uint64_t tickets[] = {
+        secure_send(secure.follower, secure_request("ops", OP_MEMBER_DEMOTE, own)),
+        secure_send(secure.follower, secure_request("ops", OP_MEMBER_PROMOTE, own)),
+        secure_send(secure.follower, secure_request("ops", OP_MEMBER_REMOVE, own)),
+        secure_send(secure.follower, secure_request("ops", OP_LEADER, own)),
+        secure_send(secure.follower, secure_request("ops", OP_CALLERS, "")),
+        secure_send(secure.follower, brake("ops")),
+    };
+    nodes_run(secure.nodes, 10);
+    secure_cut_follower(false);
+    for (size_t i = 0; i < sizeof tickets / sizeof tickets[0]; i++) {
+        secure_assert_bare(secure_await(tickets[i], CS_UNAUTHORIZED, "revoked"));
+    }
+    nodes_run(secure.nodes, 500);
+    const struct paxos_view *view =
+        replica_view(secure.nodes->node[secure.leader].replica);
+    assert_int_equal(view->leader_seat, secure.leader);
+    assert_int_equal(view->voters, 7);
+    secure_expect(secure_request("web", OP_PUT, "web/k"), CS_CREATED, ""); // no brake
+}
+
+static void without_a_quorum_only_root_sets_a_brake(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    secure_await(secure_send(secure.follower, brake("ops")), CS_OK, "");
+    secure_cut_follower(true);
+    nodes_run(secure.nodes, 2000);
+    secure_await(secure_send(secure.follower, brake("ops")), CS_NO_QUORUM, "root token");
+    secure_await(secure_send(secure.follower, secure_request("ops", OP_LEADER, "n1")),
+                 CS_NO_QUORUM, "cannot be reached");
+    secure_await(secure_send(secure.follower, brake("web")), CS_FORBIDDEN, "");
+    secure_await(secure_send(secure.follower, brake("root")), CS_OK, "");
+}
+
+static bool is_no_order(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    static struct wire_frame unpacked;
+    assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &unpacked), WIRE_OK);
+    return unpacked.kind == WIRE_CORE ? unpacked.core.type != PAXOS_CHANGE &&
+                                            unpacked.core.type != PAXOS_HANDOVER
+                                      : unpacked.kind != WIRE_RENEWED;
+}
+
+static void a_removal_stops_the_orders_that_wait(void **state)
+{
+    (void)state;
+    const char *own = name_at(secure.follower);
+    secure_add("ops", "{'admin':true}");
+    secure.nodes->filter = is_no_order;
+    uint64_t demotion =
+        secure_send(secure.follower, secure_request("ops", OP_MEMBER_DEMOTE, own));
+    uint64_t transfer =
+        secure_send(secure.follower, secure_request("ops", OP_LEADER, own));
+    uint64_t top = secure_send(secure.follower, secure_request("ops", OP_CALLERS, ""));
+    uint64_t limit = secure_send(secure.follower, brake("ops"));
+    nodes_run(secure.nodes, 50);
+    secure_remove("ops");
+    nodes_run(secure.nodes, 10);
+    secure.nodes->filter = NULL;
+    secure_await(demotion, CS_UNKNOWN, "revoked during this request");
+    secure_await(transfer, CS_UNKNOWN, "revoked during this request");
+    secure_await(limit, CS_UNKNOWN, "revoked during this request");
+    secure_assert_bare(secure_await(top, CS_UNAUTHORIZED, "revoked"));
+    nodes_run(secure.nodes, 500);
+    const struct paxos_view *view =
+        replica_view(secure.nodes->node[secure.leader].replica);
+    assert_int_equal(view->leader_seat, secure.leader);
+    assert_int_equal(view->voters, 7);
 }
 
 static void a_blocked_write_of_a_dropped_root_is_not_tried_again(void **state)
@@ -203,7 +285,9 @@ int main(void)
         SECURE_TEST(an_admin_that_removes_itself_gets_the_outcome),
         SECURE_TEST(dropping_a_secret_revokes_only_its_root_token),
         SECURE_TEST(a_write_in_flight_gets_its_outcome_but_does_not_wait),
-        SECURE_TEST(a_transfer_of_leadership_gets_its_outcome),
+        SECURE_TEST(a_lagging_node_takes_no_order_of_a_removed_admin),
+        SECURE_TEST(without_a_quorum_only_root_sets_a_brake),
+        SECURE_TEST(a_removal_stops_the_orders_that_wait),
         SECURE_TEST(a_blocked_write_of_a_dropped_root_is_not_tried_again),
         SECURE_TEST(a_sweep_of_many_watches_takes_several_turns),
     };

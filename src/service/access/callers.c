@@ -176,6 +176,15 @@ bool callers_is_revoked(const struct callers *callers, const struct identity *id
            callers_user_of(callers, identity) == NULL;
 }
 
+bool callers_has_lost_admin(const struct callers *callers,
+                            const struct identity *identity)
+{
+    const struct user *user = callers_user_of(callers, identity);
+    return callers_is_revoked(callers, identity) ||
+           (kv_auth_is_enabled(replica_state(callers->replica)) && user != NULL &&
+            !user->is_admin);
+}
+
 bool callers_must_check_again(const struct callers *callers,
                               const struct identity *identity)
 {

@@ -97,6 +97,9 @@ static inline struct caller_key callers_key_of(const struct callers *callers,
 
 /* Also true for a caller without a credential, once accounts are in force. */
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity);
+/* True if a caller that has passed as an admin is revoked, or has lost that role. */
+bool callers_has_lost_admin(const struct callers *callers,
+                            const struct identity *identity);
 /* True if the identity is that of an account whose rights may have changed since their check. */
 bool callers_must_check_again(const struct callers *callers,
                               const struct identity *identity);
@@ -113,6 +116,9 @@ void identity_redact(const struct identity *identity, struct response *response)
 #define CALLER_REVOKED                                                                   \
     "the token or the login has been revoked, or auth has been enabled. Send the "       \
     "request again with a valid credential"
+#define CALLER_DISMISSED                                                                 \
+    "the caller's rights were revoked during this request, which may have taken "        \
+    "effect. An administrator can check that with consens status"
 #define CALLER_RESTRICTED "the user has lost the right that this request needs"
 
 #endif

@@ -25,6 +25,11 @@ void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query
     struct cs_buffer sum = {0};
     top_json_merge(view_of_buffer(&query->reports), &sum);
     struct response response = response_of(CS_OK, view_of_buffer(&sum));
+    if (callers_has_lost_admin(queries->responder->callers, &query->from.identity)) {
+        response = query->is_brake
+                       ? response_of(CS_UNKNOWN, view_of_text(CALLER_DISMISSED))
+                       : response_of(CS_UNAUTHORIZED, view_of_text(CALLER_REVOKED));
+    }
     responder_send(queries->responder, &query->from, &response);
     buffer_fini(&sum);
     buffer_fini(&query->reports);
@@ -67,6 +72,7 @@ void top_and_brake_add(struct top_and_brake *queries,
     }
     *query = (struct top_query){.id = queries->last_id,
                                 .from = *from,
+                                .is_brake = op->number == OP_BRAKE,
                                 .reached = 1u << replica_settings_of(replica)->core.seat};
     struct wait_index *index = &queries->responder->index;
     uint64_t wait_ms = smaller(request->timeout_ms / 2, TOP_QUERY_MS);

@@ -21,6 +21,7 @@ enum {
 struct top_query {
     uint64_t id; // 0: unused
     struct requester from;
+    bool is_brake;
     struct wait_entry entry;
     uint32_t awaited; // seats
     uint32_t reached;
