@@ -380,13 +380,18 @@ void paxos_step(struct paxos_core *core,
 
 struct paxos_view paxos_view_of(const struct paxos_core *core);
 
-/*
- * The decided slot that the leader last reported, and a lower bound for the time of that report. A
- * leader reports to itself while a quorum responds. False: no report since startup.
- */
-bool paxos_leader_told(const struct paxos_core *core,
-                       cs_slot *out_decided,
-                       uint64_t *out_told_ms);
+/* The decided slot that the leader last reported; 0: none since startup. */
+cs_slot paxos_leader_told(const struct paxos_core *core);
+
+/* Every write that was acknowledged before at_ms is in a slot up to `slot`. */
+struct paxos_proof {
+    bool is_given; // false: none since startup
+    cs_slot slot;  // it may never be decided
+    uint64_t at_ms;
+};
+
+/* The proof that came last (R4). An earlier one may have a later time. */
+struct paxos_proof paxos_proof_of(const struct paxos_core *core);
 
 /* The log time that an entry proposed now would get; 0: this node is not the leader. */
 uint64_t paxos_log_time(const struct paxos_core *core, uint64_t now_ms);

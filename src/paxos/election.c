@@ -1,3 +1,4 @@
+#include "base/extremes.h"
 #include "paxos/core.h"
 #include "paxos/member_health.h"
 #include "paxos/timers.h"
@@ -274,14 +275,9 @@ void election_count_heard(struct paxos_core *core, uint32_t period_ms)
     }
 }
 
-/*
- * The leader reported `decided` at some time after this round began. Its reply may have been queued
- * while this process was paused.
- */
 static void note_told(struct paxos_core *core, cs_slot decided)
 {
     core->election.is_told = true;
-    core->election.told_ms = core->election.round_began_ms;
     core->election.told_decided = decided;
 }
 
@@ -294,6 +290,9 @@ static void note_own_lead(struct paxos_core *core)
     if (core->role == PAXOS_LEADER && core->log.decided >= core->proposer.sync_length &&
         is_candidate_happy(core)) {
         note_told(core, core->log.decided);
+        // Heartbeats need no disk, so the quorum may lack what a holder has acknowledged (R4).
+        lag_note_proof(core, larger(core->log.decided, core->proposer.vote),
+                       core->election.round_began_ms);
         log_time_confirm(core);
     }
 }
@@ -509,6 +508,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
         note_told(core, reply->decided);
     }
     acceptor_anticipate(core, message->from);
+    lag_note_replies(core);
     note_own_lead(core);
 }
 

@@ -111,13 +111,9 @@ uint32_t paxos_leader_of_peers(const struct paxos_core *core)
     return NO_SEAT;
 }
 
-bool paxos_leader_told(const struct paxos_core *core,
-                       cs_slot *out_decided,
-                       uint64_t *out_told_ms)
+cs_slot paxos_leader_told(const struct paxos_core *core)
 {
-    *out_decided = core->election.told_decided;
-    *out_told_ms = core->election.told_ms;
-    return core->election.is_told;
+    return core->election.told_decided;
 }
 
 /* The decided slots that the member is known to hold. */

@@ -137,7 +137,7 @@ uint64_t replica_log_time_ms(const struct replica *replica);
 uint64_t replica_age_ms(const struct replica *replica, uint64_t time_ms);
 /* The digest of the state after replica_applied(). */
 struct cs_digest replica_digest(const struct replica *replica);
-/* The time since the state had all slots that the leader knew decided. UINT64_MAX: unknown. */
+/* The state has all writes that were acknowledged longer ago (R4). UINT64_MAX: unknown. */
 uint64_t replica_lag_ms(const struct replica *replica);
 /* False while the state is older than the node's membership, so that its rights are void (U13). */
 bool replica_has_caught_up(const struct replica *replica);

@@ -82,9 +82,7 @@ enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_
 static bool awaits_entries(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
-    cs_slot told = 0;
-    uint64_t told_ms = 0;
-    return paxos_leader_told(replica->core, &told, &told_ms) && told > view->decided &&
+    return paxos_leader_told(replica->core) > view->decided &&
            replica->applied == view->decided && view->durable_token == view->last_token &&
            view->lost_first == 0 && replica->has_space && !replica_is_receiving(replica);
 }
@@ -157,27 +155,29 @@ void liveness_note_step(struct replica *replica,
     liveness->missed_ms = smaller(liveness->missed_ms, forward_disconnected_ms(replica));
 }
 
+static void take_proof(struct replica *replica, struct paxos_proof proof)
+{
+    struct freshness *fresh = &replica->freshness;
+    if (proof.is_given && replica->applied >= proof.slot) {
+        fresh->is_known = true;
+        fresh->fresh_ms = larger(fresh->fresh_ms, proof.at_ms);
+    }
+}
+
 void liveness_note_freshness(struct replica *replica)
 {
     struct freshness *fresh = &replica->freshness;
-    cs_slot slot = 0;
-    uint64_t at_ms = 0;
-    bool is_announced = paxos_leader_told(replica->core, &slot, &at_ms);
+    const struct paxos_proof newest = paxos_proof_of(replica->core);
     if (!fresh->has_synced) {
         fresh->has_synced = replica->view.accepted.round != 0;
         fresh->synced = replica->view.decided;
     }
-    // Under load the newest message always names a slot that is not applied yet. So one message is
-    // kept until its slot is applied, and the state is then as fresh as that message.
-    if (is_announced && at_ms >= fresh->announced_ms &&
-        replica->applied >= fresh->announced) {
-        fresh->is_announced = true;
-        fresh->announced = slot;
-        fresh->announced_ms = at_ms;
-    }
-    if (fresh->is_announced && replica->applied >= fresh->announced) {
-        fresh->is_known = true;
-        fresh->fresh_ms = fresh->announced_ms;
+    take_proof(replica, fresh->awaited);
+    take_proof(replica, newest);
+    // Under load the newest proof always names a slot that is not applied yet. So one is kept until
+    // its slot is applied, or a lower one comes: its slot may never be decided.
+    if (replica->applied >= fresh->awaited.slot || newest.slot <= fresh->awaited.slot) {
+        fresh->awaited = newest;
     }
 }
 

@@ -8,11 +8,9 @@
 
 #include "replica/replica.h"
 
-struct freshness {     // the age of the applied state
-    bool is_announced; // a leader declared all slots up to `announced` decided
-    cs_slot announced;
-    uint64_t announced_ms;
-    bool is_known; // all slots that the leader knew decided at fresh_ms are applied
+struct freshness { // the age of the applied state
+    struct paxos_proof awaited;
+    bool is_known; // all writes that were acknowledged before fresh_ms are applied
     uint64_t fresh_ms;
     bool has_synced; // the directory has had a leader's whole log (A2)
     cs_slot synced;  // the decided slot when this run first saw that

@@ -212,7 +212,7 @@ static void connect_parts(struct service *service)
                                         .writes = &service->writes,
                                         .storage = &service->storage,
                                         .work = replica_turn_work(replica)};
-    service->reads.times.barrier = barrier;
+    service->reads.times.replica = replica;
     responder->misses.timeline = &service->reads.times.timeline;
     service->reads.times.wall_us =
         service->settings.records_times ? responder->callbacks.wall_us : NULL;
@@ -496,7 +496,7 @@ uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
-    if (read_path_has_work(&service->reads) || barrier_is_due(&service->barrier) ||
+    if (read_path_has_work(&service->reads) ||
         revocation_has_work(&service->revocation) || dispatch_has_work(service)) {
         return now_ms;
     }
@@ -513,7 +513,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));
     next_ms = smaller(next_ms, member_changes_next_ms(&service->changes));
     next_ms = smaller(next_ms, peer_reports_next_ms(&service->peer_reports));
-    next_ms = smaller(next_ms, timekeeper_next_ms(&service->reads.times));
+    next_ms = smaller(next_ms, barrier_next_ms(&service->barrier));
     next_ms = smaller(next_ms, undo_next_ms(&service->undo));
     next_ms = smaller(next_ms, long_polls_next_ms(&service->polls));
     next_ms = smaller(next_ms, waiters_next_deadline(waiters));

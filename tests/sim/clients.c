@@ -420,6 +420,7 @@ void clients_answer(struct world *world,
     operation->returned = ++history->order;
     operation->status = reply->result.status;
     operation->revision = reply->revision;
+    operation->lag_ms = reply->lag_ms;
     operation->item_revision = reply->result.item_revision;
     operation->version = reply->result.version;
     operation->created_revision = reply->result.created_revision;

@@ -14,6 +14,7 @@ void clock_reset(struct world *world, struct node *node)
     clock->usual_ppm = RIGHT_PPM - 100000 + drift;
     clock->rate_ppm = clock->usual_ppm;
     clock->change++;
+    lag_note_new_clock(world, node);
 }
 
 uint64_t clock_own_us(const struct world *world, const struct node *node)

@@ -325,7 +325,7 @@ void etcd_take_response(struct world *world,
     } else {
         judge_read(world, node, call, response);
     }
-    if (!is_local(call) && response->revision > world->history.acked_revision) {
-        world->history.acked_revision = response->revision;
+    if (!is_local(call)) {
+        lag_note_acked(world, response->revision);
     }
 }

@@ -18,6 +18,7 @@ void history_reset(struct history *history)
     history->count = 0;
     history->order = 0;
     history->acked_revision = 0;
+    history->ack_count = 0;
     for (size_t i = 0; i < history->fact_count * KEYS_ALL; i++) {
         history->facts[i] = (struct key_fact){0};
     }
@@ -36,6 +37,7 @@ void history_reset(struct history *history)
 void history_release(struct history *history)
 {
     free(history->operations);
+    free(history->acks);
     free(history->facts);
     free(history->seen);
     free(history->linear);
@@ -320,9 +322,7 @@ judge_floor(struct world *world, struct node *node, const struct sim_operation *
                     (unsigned long long)operation->revision,
                     (unsigned long long)operation->floor_revision);
     }
-    if (operation->revision > world->history.acked_revision) {
-        world->history.acked_revision = operation->revision;
-    }
+    lag_note_acked(world, operation->revision);
 }
 
 static void
@@ -335,6 +335,7 @@ judge_local(struct world *world, struct node *node, const struct sim_operation *
                     (unsigned long long)node->local_revision);
     }
     node->local_revision = operation->revision;
+    lag_judge(world, node, operation->revision, operation->lag_ms);
 }
 
 /* Refusals that say how it stands here: is it so? */

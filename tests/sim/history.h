@@ -11,6 +11,8 @@
 #include "sim/options.h"
 #include "sim/sessions.h"
 
+#include <consens/paxos.h>
+
 enum {
     KEYS_MAX = 50,
     KEY_NUMBER = KEYS_MAX, // counted by INCR
@@ -59,6 +61,7 @@ struct sim_operation {
     // The answer:
     enum cs_status status;
     uint64_t revision;
+    uint64_t lag_ms;
     uint64_t item_revision;
     uint64_t version;
     uint64_t created_revision;
@@ -99,14 +102,22 @@ struct request_names { // of a request that a node is given
     struct cs_buffer branches;
 };
 
+struct acknowledgement { // the first answer with such a high revision
+    uint64_t revision;
+    uint64_t own_ms[PAXOS_MEMBERS_MAX]; // by each node's clock; 0: before that began
+};
+
 struct history {
     struct sim_operation *operations;
     uint32_t count;
     uint32_t capacity;
-    uint64_t order;          // the last point given out
-    uint64_t acked_revision; // highest of any linearizable answer (I13)
-    struct key_fact *facts;  // [revision][key]; those of revision 0 are unused
-    size_t fact_capacity;    // in revisions
+    uint64_t order;               // the last point given out
+    uint64_t acked_revision;      // highest of any linearizable answer (I13)
+    struct acknowledgement *acks; // oldest first (I26)
+    size_t ack_count;
+    size_t ack_capacity;
+    struct key_fact *facts; // [revision][key]; those of revision 0 are unused
+    size_t fact_capacity;   // in revisions
     size_t fact_count;
     struct seen_item *seen; // by lists
     uint32_t seen_count;

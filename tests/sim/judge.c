@@ -435,6 +435,8 @@ void judge_turn(struct world *world, struct node *node)
     judge_decided(world, node, &view);
     judge_state(world, node, &view);
     times_judge_turn(world, node);
+    lag_judge(world, node, kv_revision(replica_state(node->replica)),
+              replica_lag_ms(node->replica));
     if (sleepers_has_any(node->service)) {
         report_fail(world, "K4", node, 0, no_ballot, "holds a write that could be done");
     }

@@ -21,7 +21,7 @@
  *               what starts find
  *   configs.c   the Config of each ballot, and which ones are settled
  *   monitoring.c the monitor of each step (tests/monitor)
- *   liveness.c  the second phase; readiness.c what a node says of itself
+ *   liveness.c  the second phase; readiness.c and lag.c what a node says of itself
  *   report.c    transcript, trace hash, counters; workload.c which operations met
  *   variant.c   a seed's world made smaller
  *
@@ -543,6 +543,16 @@ void monitoring_stepped(void *context,
                         const struct paxos_event *event,
                         const struct paxos_effects *effects,
                         const struct paxos_view *view);
+
+/* ---- lag.c ---- */
+/* A write or a linearizable read has been answered with this revision. */
+void lag_note_acked(struct world *world, uint64_t revision);
+void lag_note_new_clock(struct world *world, const struct node *node);
+/* The node shows this revision, and reports this lag with it. */
+void lag_judge(struct world *world,
+               const struct node *node,
+               uint64_t revision,
+               uint64_t lag_ms);
 
 /* ---- readiness.c ---- */
 void readiness_note_turn(struct world *world, struct node *node);

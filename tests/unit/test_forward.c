@@ -371,7 +371,7 @@ static void leader_without_room_refuses_forwarded_puts_only(void **state)
     uint64_t put = nodes_put(world.nodes, world.follower, "k", "v");
     (void)nodes_await(world.nodes, put, 200);
     replica_on_space(replica_at(&world, world.other), "its disk is full");
-    nodes_run(world.nodes, 200);
+    nodes_run(world.nodes, 300); // a quiet leader asks within five rounds (E12)
     replica_on_space(replica_at(&world, world.leader), "its disk is full");
     put = nodes_put(world.nodes, world.follower, "k", "w");
     uint64_t gone = nodes_delete(world.nodes, world.follower, "k");

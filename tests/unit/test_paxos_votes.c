@@ -271,6 +271,20 @@ static void a_vote_ends_only_its_request_and_only_when_it_is_decided(void **stat
     paxos_rig_fini(&rig);
 }
 
+static void heartbeats_prove_no_state_below_the_highest_vote(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead(&rig);
+    assert_true(votes_for(&rig, WRITER));
+    struct paxos_message reply = paxos_rig_message(PAXOS_HEARTBEAT_REPLY, OTHER, &rig);
+    reply.heartbeat_reply.round = rig.core->election.round;
+    paxos_rig_receive(&rig, &reply);
+    assert_int_equal(rig.view.decided, 0);
+    assert_int_equal(paxos_proof_of(rig.core).slot, 1);
+    paxos_rig_fini(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +299,7 @@ int main(void)
         cmocka_unit_test(only_the_vote_of_its_leader_decides),
         cmocka_unit_test(entries_of_an_earlier_ballot_count_once_the_new_one_is_on_disk),
         cmocka_unit_test(a_vote_ends_only_its_request_and_only_when_it_is_decided),
+        cmocka_unit_test(heartbeats_prove_no_state_below_the_highest_vote),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -136,7 +136,7 @@ static void a_node_that_has_not_caught_up_does_not_blame_a_release(void **state)
     replica->kv->level = LEVEL_PLAIN;
     replica->view.is_switched = false;
     replica->core->peers[secure.leader].asked_round = 0;
-    replica->core->election.is_told = false;
+    replica->core->proof.is_given = false;
     replica->freshness = (struct freshness){0};
     secure_await(secure_send(secure.follower, put), CS_STARTING, "");
     uint64_t ticket = secure_send(secure.follower, get);

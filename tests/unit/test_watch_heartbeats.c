@@ -106,10 +106,15 @@ static void a_leader_that_is_cut_off_sends_none(void **state)
     expect_silence_after_a_cut(&leader);
 }
 
+/* The follower gets only heartbeats, and none of the leader. */
 static bool is_beside_the_broken_link(void *context, const struct nodes_frame *frame)
 {
     (void)context;
-    return frame->from != leader || frame->to != follower;
+    static struct wire_frame unpacked;
+    assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &unpacked), WIRE_OK);
+    return frame->to != follower ||
+           (frame->from != leader && unpacked.kind == WIRE_CORE &&
+            unpacked.core.type <= PAXOS_HEARTBEAT_REPLY);
 }
 
 static void a_node_that_hears_a_quorum_but_lags_sends_none(void **state)
@@ -119,6 +124,7 @@ static void a_node_that_hears_a_quorum_but_lags_sends_none(void **state)
     uint32_t lagging_ms = 0;
     (void)watch(follower, 500);
     nodes->filter = is_beside_the_broken_link;
+    (void)nodes_put(nodes, leader, "b", "v");
     for (int i = 0; i < 5000; i++) {
         nodes_run(nodes, 1);
         bool lags = replica_hears_quorum(replica) && replica_lag_ms(replica) > 2500;

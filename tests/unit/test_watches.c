@@ -492,7 +492,7 @@ static void a_node_that_starts_takes_watches_and_answers_later(void **state)
     struct copy *copy = watch(1, "", &FROM_NOW_ON);
     nodes_flush(nodes, 1);
     assert_null(nodes_answer_to(nodes, copy->ticket));
-    (void)nodes_run_until_led(nodes);
+    assert_int_equal(copy->events[WATCH_EVENT_SYNC], 0);
     await_sync(copy);
 }
 

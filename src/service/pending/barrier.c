@@ -1,6 +1,12 @@
 #include "service/pending/barrier.h"
 
+#include "base/extremes.h"
 #include "service/members/unavailability.h"
+
+enum {
+    REFRESH_BEATS = 12,   // a quiet follower hears a quorum within ten (E12)
+    REFRESH_MAX_MS = 600, // the record of times needs a lag below a second (H7)
+};
 
 static uint64_t next_id(const struct barrier *barrier)
 {
@@ -93,9 +99,29 @@ static bool may_ask(const struct barrier *barrier)
     return unavailability_find(barrier->replica, UNAVAILABILITY_STARTING) == 0;
 }
 
-bool barrier_is_due(const struct barrier *barrier)
+/*
+ * When a barrier must bound the lag, because heartbeats have not (R4): this node hears no quorum,
+ * its rounds are long, or slots stay undecided. Not sooner: it wakes an idle cluster.
+ */
+static uint64_t find_refresh_ms(const struct barrier *barrier)
 {
-    return barrier->is_wanted && may_ask(barrier);
+    const struct replica *replica = barrier->replica;
+    if (replica_view(replica)->leader_seat == NO_SEAT) {
+        return UINT64_MAX;
+    }
+    uint64_t beat_ms = replica_settings_of(replica)->core.heartbeat_ms;
+    uint64_t fresh_ms = minus(replica_now_ms(replica), replica_lag_ms(replica));
+    return larger(fresh_ms, barrier->asked_ms) +
+           smaller(REFRESH_BEATS * beat_ms, REFRESH_MAX_MS);
+}
+
+uint64_t barrier_next_ms(const struct barrier *barrier)
+{
+    if (!may_ask(barrier)) {
+        return UINT64_MAX;
+    }
+    uint64_t now_ms = replica_now_ms(barrier->replica);
+    return barrier->is_wanted ? now_ms : larger(find_refresh_ms(barrier), now_ms);
 }
 
 /* The last barrier that has passed stands for all before it. */
@@ -123,7 +149,9 @@ void barrier_flush(struct barrier *barrier)
         refuse_waiting(barrier);
         has_new = false;
     }
-    if ((barrier->is_wanted || has_new) && may_ask(barrier)) {
+    uint64_t now_ms = replica_now_ms(barrier->replica);
+    if ((has_new && may_ask(barrier)) || now_ms >= barrier_next_ms(barrier)) {
+        barrier->asked_ms = now_ms;
         replica_ask_barrier(barrier->replica);
     }
 }

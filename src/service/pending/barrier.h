@@ -25,6 +25,7 @@ struct barrier {
     struct responder *responder;
     bool is_wanted;             // by barrier_want(), since the last one began
     uint64_t asked_id;          // of the last one that has begun
+    uint64_t asked_ms;          // when it began
     struct waiter_list waiting; // sorted by barrier_id
     uint32_t prefetched_count;  // of the first waiting ones
     uint32_t confirmed_count;
@@ -42,8 +43,8 @@ struct waiter *barrier_take_passed(struct barrier *barrier);
 
 /* End of a turn: begins a barrier if one is needed. */
 void barrier_flush(struct barrier *barrier);
-/* True if the next flush would begin one for barrier_want(). */
-bool barrier_is_due(const struct barrier *barrier);
+/* When a flush would begin one, for barrier_want() or to bound the lag. UINT64_MAX: never. */
+uint64_t barrier_next_ms(const struct barrier *barrier);
 /* Takes the replica's report. */
 void barrier_advance(struct barrier *barrier, const struct read_barriers *barriers);
 

@@ -1,7 +1,7 @@
 /*
  * timekeeper.c - lets a read name a time instead of a revision. It records this node's revision for
  * each second, but only while the node is known to be caught up: a lagging node would map a time to
- * too old a state. Heartbeats usually prove that; otherwise a read barrier does.
+ * too old a state.
  */
 #include "service/times/timekeeper.h"
 
@@ -10,20 +10,8 @@
 #include "kv/history/history.h"
 
 enum {
-    CONFIRM_MS = 600,        // above two idle rounds of the default heartbeat
-    COMPARED_MS = 10 * 1000, // the peers' reports reveal a wrong clock within 8 s (H5)
-};
-
-/* When to ask for a read barrier, because the last proof of being caught up is getting old. */
-uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
-{
-    if (keeper->wall_us == NULL ||
-        replica_view(keeper->barrier->replica)->leader_seat == NO_SEAT) {
-        return UINT64_MAX;
-    }
-    return larger(keeper->fresh_ms + CONFIRM_MS,
-                  keeper->barrier_id != 0 ? keeper->asked_ms + TIMELINE_LAG_MS : 0);
-}
+    COMPARED_MS = 10 * 1000
+}; // the peers' reports reveal a wrong clock within 8 s (H5)
 
 /*
  * Runs in each turn. After a step the record pauses until the clock has been compared with the
@@ -34,24 +22,14 @@ void timekeeper_sample(struct timekeeper *keeper)
     if (keeper->wall_us == NULL) {
         return;
     }
-    if (keeper->barrier_id != 0 &&
-        barrier_has_passed(keeper->barrier, keeper->barrier_id)) {
-        keeper->barrier_id = 0;
-        keeper->fresh_ms = larger(keeper->fresh_ms, keeper->asked_ms);
-    }
-    const struct replica *replica = keeper->barrier->replica;
+    const struct replica *replica = keeper->replica;
     struct timeline_sample sample = {.wall_ms = keeper->wall_us() / 1000,
                                      .steady_ms = replica_now_ms(replica),
                                      .revision = kv_revision(replica_state(replica)),
                                      .oldest_revision =
                                          kv_history(replica_state(replica))->floor};
     const uint64_t now_ms = sample.steady_ms;
-    // After a start or an outage, a new leader's heartbeats can omit writes that were acknowledged
-    // long ago. So they only prolong a proof that a barrier has begun (H7).
-    if (keeper->fresh_ms != 0 && now_ms <= keeper->fresh_ms + TIMELINE_LAG_MS) {
-        keeper->fresh_ms =
-            larger(keeper->fresh_ms, now_ms - smaller(replica_lag_ms(replica), now_ms));
-    }
+    const uint64_t fresh_ms = minus(now_ms, replica_lag_ms(replica));
     if (keeper->timeline.last.wall_ms == 0) {
         keeper->started_ms = now_ms;
     } else if (timeline_is_step(&keeper->timeline, &sample)) {
@@ -59,14 +37,10 @@ void timekeeper_sample(struct timekeeper *keeper)
     } else if (keeper->is_out_of_sync && now_ms < keeper->started_ms + COMPARED_MS) {
         timeline_void_run(&keeper->timeline);
     }
-    if (keeper->fresh_ms > keeper->trusted_ms && !keeper->is_out_of_sync) {
-        sample.confirmed_ms = sample.wall_ms - (now_ms - keeper->fresh_ms);
+    if (fresh_ms > keeper->trusted_ms && !keeper->is_out_of_sync) {
+        sample.confirmed_ms = sample.wall_ms - (now_ms - fresh_ms);
     }
     timeline_add(&keeper->timeline, &sample);
-    if (sample.steady_ms >= timekeeper_next_ms(keeper)) {
-        keeper->barrier_id = barrier_want(keeper->barrier);
-        keeper->asked_ms = sample.steady_ms;
-    }
 }
 
 /* Says why a time is missing, and names the nearest one that can be read. */
