@@ -64,7 +64,7 @@ void cli_print_connection_help(void)
         &out,
         "\nThe first of these selects the cluster: --endpoints, --config,\n"
         "CONSENS_ENDPOINTS, CONSENS_CONFIG. Only top and brake read\n"
-        "ETCDCTL_ENDPOINTS: with only that, the others act on the default cluster.\n"
+        "ETCDCTL_ENDPOINTS. Without any of these, a command uses the default node.\n"
         "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
     console_print(&out);
 }

@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
-#include "config/environment.h"
 #include "config/names.h"
 
 #include <ctype.h>
@@ -174,13 +173,9 @@ translate_habit(const char *command, const char *given, const struct option *lon
     return NULL;
 }
 
-/*
- * Appends the advice, but withholds it if it would delete all keys, and warns if it could reach
- * another cluster than the user meant.
- */
+/* Appends the advice, but withholds it if it would delete all keys. */
 static void add_translation(struct error *out, char **argv, const char *advice)
 {
-    char text[ENVIRONMENT_TEXT_BYTES];
     for (char **word = argv; *word != NULL; word++) {
         if (**word == '\0' && strstr(advice, "consens clear") != NULL) {
             error_add(out, "an empty prefix would delete every key");
@@ -188,11 +183,6 @@ static void add_translation(struct error *out, char **argv, const char *advice)
         }
     }
     error_add(out, "use %s", advice);
-    if (has_word(" get put del clear ls watch lock ", argv[0]) &&
-        environment_read("ETCDCTL_ENDPOINTS", text) != NULL) {
-        error_add(out, ". Without --endpoints, that may reach another cluster: "
-                       "it ignores ETCDCTL_ENDPOINTS");
-    }
 }
 
 static int reject_option(char **argv,

@@ -32,15 +32,32 @@ const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BY
     return clean(getenv(name), out_text);
 }
 
-const char *environment_find(char *const *variables,
-                             const char *name,
-                             char out_text[ENVIRONMENT_TEXT_BYTES])
+static const char *find_raw(char *const *variables, const char *name)
 {
     size_t bytes = strlen(name);
     for (; variables != NULL && *variables != NULL; variables++) {
         if (strncmp(*variables, name, bytes) == 0 && (*variables)[bytes] == '=') {
-            return clean(*variables + bytes + 1, out_text);
+            return *variables + bytes + 1;
         }
     }
     return NULL;
+}
+
+const char *environment_find(char *const *variables,
+                             const char *name,
+                             char out_text[ENVIRONMENT_TEXT_BYTES])
+{
+    return clean(find_raw(variables, name), out_text);
+}
+
+bool environment_check_filled(char *const *variables,
+                              const char *name,
+                              const char *otherwise,
+                              struct error *out_error)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *raw = find_raw(variables, name);
+    return raw == NULL || clean(raw, text) != NULL ||
+           error_set(out_error, "%s is set but empty; give it a value, or unset it to %s",
+                     name, otherwise);
 }

@@ -7,6 +7,10 @@
 #ifndef CONSENS_CONFIG_ENVIRONMENT_H
 #define CONSENS_CONFIG_ENVIRONMENT_H
 
+#include "base/error.h"
+
+extern char **environ; // NOLINT(readability-redundant-declaration): only with _GNU_SOURCE
+
 enum { ENVIRONMENT_TEXT_BYTES = 4096 };
 
 /*
@@ -19,5 +23,14 @@ const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BY
 const char *environment_find(char *const *variables,
                              const char *name,
                              char out_text[ENVIRONMENT_TEXT_BYTES]);
+
+/*
+ * Refuses a variable that is set but empty, as after a mistake in a script. Call it wherever "unset"
+ * would choose another cluster or drop a restriction. `otherwise` completes "unset it to ...".
+ */
+bool environment_check_filled(char *const *variables,
+                              const char *name,
+                              const char *otherwise,
+                              struct error *out_error);
 
 #endif

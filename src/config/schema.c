@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/offset.h"
+#include "base/text.h"
 #include "config/names.h"
 
 #include <string.h>
@@ -214,6 +215,17 @@ static void store(const struct schema_key *key,
     }
 }
 
+// No shell has expanded such a path. A later part may begin with "$" if it really has that name.
+static bool is_unexpanded_path(const struct schema_key *key, const char *text)
+{
+    bool is_path = key->offset == AT(secret, char *) || key->offset == AT(data, char *) ||
+                   key->offset == AT(restore, char *) ||
+                   text_begins(key->path, "server/tls/");
+    return is_path && key->rule.type == VALUE_TEXT &&
+           (text[0] == '~' || text[0] == '$' ||
+            (strstr(text, "/$") != NULL && access(text, F_OK) != 0));
+}
+
 // Leaves the zeroed value as it is if the text unsets an optional key.
 static bool parse_value(const struct schema_key *key,
                         const char *text,
@@ -221,7 +233,15 @@ static bool parse_value(const struct schema_key *key,
                         struct error *out_error)
 {
     bool is_unset = text[0] == '\0' && key->preset != NULL && key->preset[0] == '\0';
-    return is_unset || value_parse(&key->rule, text, value, out_error);
+    return is_unset ||
+           (value_parse(&key->rule, text, value, out_error) &&
+            (!is_unexpanded_path(key, text) ||
+             error_set(
+                 out_error,
+                 "\"%s\" is invalid: ~ and $ are not expanded here; write the absolute "
+                 "path. If the node has run with this one, its files are in a "
+                 "directory of that very name",
+                 text)));
 }
 
 static void preset_node(struct settings_node *node)

@@ -18,8 +18,8 @@
 
 #include <string.h>
 #include <strings.h>
-
-extern char **environ;
+#include <sys/stat.h>
+#include <unistd.h>
 
 enum {
     EXIT_CONFIGURATION = 2,
@@ -368,8 +368,44 @@ static bool apply_flags(const struct settings_source *source,
            parse_step_trace(source->step_trace, settings, out_error);
 }
 
-static void choose_directory(const struct settings_source *source,
-                             struct settings *settings)
+static void name_directory(struct settings *settings)
+{
+    const char *name = settings->nodes[settings->node_index].name;
+    // A node that is named after its first address keeps its directory when it moves.
+    bool has_own = settings->is_file_cluster && strchr(name, ':') == NULL;
+    (void)snprintf(settings->data_directory, sizeof settings->data_directory, "%s%s%s",
+                   settings->data, has_own ? "/" : "", has_own ? name : "");
+}
+
+// The file's author may have meant the working directory. Starting empty would hide the data there.
+static bool anchor_data(const struct settings_source *source,
+                        struct settings *settings,
+                        struct error *out_error)
+{
+    char beside[sizeof settings->data_directory + sizeof "/superblock"];
+    struct stat here;
+    struct stat there;
+    int bytes = (int)strlen(settings->data_directory);
+    (void)snprintf(beside, sizeof beside, "%s/superblock", settings->data_directory);
+    bool has_data_here = access(beside, F_OK) == 0;
+    beside[bytes] = '\0';
+    if (!anchor_path(source->file, settings->data, out_error)) {
+        return false;
+    }
+    name_directory(settings);
+    return source->is_client || !has_data_here ||
+           (stat(beside, &here) == 0 && stat(settings->data_directory, &there) == 0 &&
+            here.st_dev == there.st_dev && here.st_ino == there.st_ino) ||
+           error_set(out_error,
+                     "%s: server/data is relative to this file, which gives %.400s, but "
+                     "the working directory has a node's data in %.400s; write the "
+                     "absolute path of the right one",
+                     source->file, settings->data_directory, beside);
+}
+
+static bool choose_directory(const struct settings_source *source,
+                             struct settings *settings,
+                             struct error *out_error)
 {
     const struct settings_node *own = &settings->nodes[settings->node_index];
     char *data = settings->data;
@@ -383,10 +419,10 @@ static void choose_directory(const struct settings_source *source,
         (void)snprintf(data, data_bytes, SETTINGS_DATA_DEFAULT "-%s",
                        strrchr(own->http, ':') + 1);
     }
-    // A node that is named after its first address keeps its directory when it moves.
-    bool has_own = settings->is_file_cluster && strchr(own->name, ':') == NULL;
-    (void)snprintf(settings->data_directory, sizeof settings->data_directory, "%s%s%s",
-                   data, has_own ? "/" : "", has_own ? own->name : "");
+    name_directory(settings);
+    bool is_from_file =
+        is_given && source->data == NULL && !is_set(source, "CONSENS_DATA");
+    return !is_from_file || anchor_data(source, settings, out_error);
 }
 
 static void choose_memory(struct settings *settings)
@@ -467,8 +503,7 @@ static bool load_native(const struct settings_source *source,
         return false;
     }
     settings->checks_every_host = settings->secret[0] == '\0' && !settings->is_insecure;
-    choose_directory(source, settings);
-    return true;
+    return choose_directory(source, settings, out_error);
 }
 
 static bool load_as_etcd(const struct settings_source *source,
@@ -496,7 +531,8 @@ static bool load(const struct settings_source *source,
     if (source->file != NULL && !load_file(source, settings, out_error)) {
         return false;
     }
-    if (!variables_apply(source, settings, out_error)) {
+    if (!variables_apply(source, settings, out_error) ||
+        (!source->is_client && !variables_check_filled(source, settings, out_error))) {
         return false;
     }
     for (char *at = settings->http_names; (at = strchr(at, ',')) != NULL;) {

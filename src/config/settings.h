@@ -163,7 +163,7 @@ struct settings_environment { // the values that a struct settings_source points
     char texts[SETTINGS_VARIABLES][ENVIRONMENT_TEXT_BYTES];
 };
 
-/* Variables that are set but empty count as not set. */
+/* An empty variable yields NULL. settings_load() refuses it where that would be a risk. */
 void settings_source_from_environment(struct settings_environment *environment,
                                       struct settings_source *out_source);
 

@@ -209,7 +209,11 @@ static const char *suggest(const char *name, const struct known *known)
     return nearest;
 }
 
-bool variables_is_unknown(const char *entry, struct error *out)
+// *out_nearest lacks the prefix, and is NULL if no name is similar.
+static bool is_unknown(const char *entry,
+                       const struct known *known,
+                       const char **out_nearest,
+                       char out_shown[TEXT_SHOWN_BYTES])
 {
     char name[ENVIRONMENT_TEXT_BYTES];
     size_t bytes = strcspn(entry, "=");
@@ -221,18 +225,97 @@ bool variables_is_unknown(const char *entry, struct error *out)
         text_begins(name, "CONSENS_TEST")) {
         return false;
     }
+    *out_nearest = suggest(name + strlen(PREFIX), known);
+    text_show(view_of_text(name), out_shown);
+    return *out_nearest == NULL || !text_begins(name, PREFIX) ||
+           strcmp(*out_nearest, name + strlen(PREFIX)) != 0;
+}
+
+bool variables_is_unknown(const char *entry, struct error *out)
+{
     struct known known;
+    const char *nearest = NULL;
+    char shown[TEXT_SHOWN_BYTES];
     list_known(&known);
-    const char *nearest = suggest(name + strlen(PREFIX), &known);
-    if (nearest != NULL && text_begins(name, PREFIX) &&
-        strcmp(nearest, name + strlen(PREFIX)) == 0) {
+    if (!is_unknown(entry, &known, &nearest, shown)) {
         return false;
     }
-    char shown[TEXT_SHOWN_BYTES];
-    text_show(view_of_text(name), shown);
     (void)error_set(out, "%s is not a setting, and is ignored", shown);
     if (nearest != NULL) {
         error_add(out, "; did you mean %s%s?", PREFIX, nearest);
+    }
+    return true;
+}
+
+/* ---- variables that were meant to count ---- */
+
+bool variables_check_filled(const struct settings_source *source,
+                            const struct settings *settings,
+                            struct error *out_error)
+{
+    bool is_native = source->as_etcd == NULL;
+    bool is_alone = is_native && settings->node_count == 0 && source->nodes == NULL;
+    const struct {
+        bool takes_default;
+        const char *name;
+        const char *otherwise;
+    } rows[] = {
+        {source->file == NULL, "CONSENS_CONFIG", "do without a file"},
+        {is_alone, "CONSENS_NODES", "list no other nodes"},
+        {is_alone && source->node == NULL, "CONSENS_NODE", "use the default name"},
+        {is_alone && source->http == NULL && source->port == NULL, "CONSENS_HTTP",
+         "use the default address"},
+        {is_native && source->data == NULL && settings->data[0] == '\0', "CONSENS_DATA",
+         "use " SETTINGS_DATA_DEFAULT},
+        {source->join == NULL && !settings->is_join && !source->is_offline,
+         "CONSENS_JOIN", "let an empty node start a new cluster"},
+        {source->secret == NULL && settings->secret[0] == '\0' && !settings->is_insecure,
+         "CONSENS_SECRET", "do without encryption and authentication"},
+        {settings->realm[0] == '\0', "CONSENS_REALM", "do without a realm"},
+        {settings->level_max == 0, "CONSENS_MAX_LEVEL", "let the cluster level rise"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (rows[i].takes_default &&
+            !environment_check_filled(source->variables, rows[i].name, rows[i].otherwise,
+                                      out_error)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool variables_check_default_node(char *const *variables, struct error *out_error)
+{
+    static const char *const NAMING[] = {"CONSENS_ENDPOINTS", "CONSENS_CONFIG",
+                                         "CONSENS_NODES", "CONSENS_HTTP",
+                                         "CONSENS_CLIENT"};
+    struct known known;
+    list_known(&known);
+    for (size_t i = 0; i < sizeof NAMING / sizeof NAMING[0]; i++) {
+        if (!environment_check_filled(variables, NAMING[i], "use the default node",
+                                      out_error)) {
+            return false;
+        }
+        for (char *const *at = variables; *at != NULL; at++) {
+            const char *nearest = NULL;
+            char shown[TEXT_SHOWN_BYTES];
+            if (is_unknown(*at, &known, &nearest, shown) && nearest != NULL &&
+                strcmp(nearest, NAMING[i] + strlen(PREFIX)) == 0) {
+                return error_set(out_error,
+                                 "%s is not a setting, and nothing else names a cluster; "
+                                 "did you mean %s? Otherwise pass --endpoints",
+                                 shown, NAMING[i]);
+            }
+        }
+    }
+    for (char *const *at = variables; *at != NULL; at++) {
+        if (text_begins(*at, "ETCDCTL_ENDPOINTS=")) {
+            return error_set(
+                out_error,
+                "this command does not read ETCDCTL_ENDPOINTS, and the default "
+                "node may belong to another cluster; set CONSENS_ENDPOINTS or "
+                "pass --endpoints, such as http://localhost:3000");
+        }
     }
     return true;
 }

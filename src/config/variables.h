@@ -36,4 +36,18 @@ bool variables_is_of_service(const char *name, const char *value);
  */
 bool variables_is_unknown(const char *entry, struct error *out);
 
+/*
+ * For a node, after variables_apply(): refuses an empty variable if neither a flag nor the file
+ * replaces it, and its default would choose another cluster or drop a restriction.
+ */
+bool variables_check_filled(const struct settings_source *source,
+                            const struct settings *settings,
+                            struct error *out_error);
+
+/*
+ * For a command that is about to use the default node. False: a variable seems meant to name
+ * another one, but is empty, misspelt or etcdctl's.
+ */
+bool variables_check_default_node(char *const *variables, struct error *out_error);
+
 #endif

@@ -165,7 +165,16 @@ static bool scan_after_name(const struct line *line,
     at = skip_spaces(line, at + 1);
     bool is_quoted =
         at < line->bytes && (line->text[at] == '"' || line->text[at] == '\'');
-    return !is_quoted || scan_quoted(line, at, out_error);
+    if (is_quoted) {
+        return scan_quoted(line, at, out_error);
+    }
+    const char *comment = memchr(line->text + at, '#', line->bytes - at);
+    return comment == NULL || comment[-1] == ' ' ||
+           error_set(
+               out_error,
+               "%s:%u: \"#\" begins a comment, which would cut this value short; put "
+               "a space before it, or quote the value if it belongs there",
+               line->file, line->number);
 }
 
 static bool scan_line(struct zpl *zpl,

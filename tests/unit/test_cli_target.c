@@ -128,6 +128,10 @@ static void an_empty_variable_does_not_make_a_command_root(void **state)
     assert_int_equal(target_find("test", &options, &target), CLI_DENIED);
     find((struct target_options){.endpoints = "tcp://127.0.0.1:5"});
     assert_int_equal(target.credential.key_count, 0);
+    set_variable("CONSENS_TOKEN", NULL);
+    set_variable("CONSENS_USER", "");
+    assert_int_equal(target_find("test", &options, &target), CLI_DENIED);
+    set_variable("CONSENS_USER", NULL);
 }
 
 static void files_may_have_a_byte_order_mark(void **state)

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -109,6 +110,60 @@ static void variables_lie_between_the_file_and_the_flags(void **state)
     assert_string_equal(settings.http_names, "a b c");
     assert_int_equal(settings.heartbeat_ms, 70);
     assert_true(settings.is_adopt && settings.is_replica);
+}
+
+static void an_empty_variable_chooses_no_cluster_and_drops_no_restriction(void **state)
+{
+    (void)state;
+    static const char *const RISKY[] = {
+        "CONFIG=", "NODES=",  "NODE= ", "HTTP=",     "DATA=''",
+        "JOIN=",   "SECRET=", "REALM=", "MAX_LEVEL="};
+    for (size_t i = 0; i < sizeof RISKY / sizeof *RISKY; i++) {
+        char words[ENTRY_BYTES];
+        (void)snprintf(words, sizeof words, "CONSENS_%.*s is set but empty",
+                       (int)strcspn(RISKY[i], "="), RISKY[i]);
+        assert_refused(LOAD(RISKY[i]), words);
+    }
+    assert_int_equal(LOAD("RESTORE=", "RECOVER=", "ETCD=", "ADOPT=", "LOG_LEVEL="), 0);
+    assert_int_equal(LOAD("SECRET=", "INSECURE=1"), 0);
+    scratch_write("one.cfg", "cluster\n    secret = filed\n");
+    assert_int_equal(LOAD_WITH(SOURCE(.file = "one.cfg", .data = "flag"),
+                               "CONFIG=", "SECRET=", "DATA="),
+                     0);
+}
+
+static void a_path_that_would_be_misread_is_refused(void **state)
+{
+    (void)state;
+    const struct settings_source file = {.file = "one.cfg"};
+    assert_refused(LOAD("DATA=~"), "not expanded");
+    assert_refused(LOAD("SECRET=$HOME/secret"), "not expanded");
+    assert_refused(LOAD("RESTORE=/backups/$(DAY)"), "not expanded");
+    assert_refused(LOAD_WITH(SOURCE(.data = "~/data"), "ETCD="), "not expanded");
+    assert_int_equal(LOAD("NAME=$5", "DATA=./~"), 0);
+    scratch_write("one.cfg", "server\n    tls\n        key = ~/key\n");
+    assert_refused(LOAD_WITH(file, "ETCD="), "not expanded");
+    scratch_write("one.cfg", "server\n    data = /disk#2\n");
+    assert_refused(LOAD_WITH(file, "ETCD="), "one.cfg:2: \"#\" begins a comment");
+    scratch_write("one.cfg", "server\n    data = '/disk#2'# second\n");
+    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
+    assert_string_equal(settings.data, "/disk#2");
+}
+
+static void data_is_beside_the_file_unless_that_would_hide_a_directory(void **state)
+{
+    (void)state;
+    const struct settings_source file = {.file = "etc/one.cfg"};
+    assert_int_equal(mkdir("etc", 0700) + mkdir("store", 0700), 0);
+    scratch_write("etc/one.cfg", "server\n    data = store\n");
+    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
+    assert_string_equal(settings.data_directory, "etc/store");
+    scratch_write("store/superblock", "");
+    assert_refused(LOAD_WITH(file, "ETCD="), "has a node's data in store;");
+    assert_int_equal(LOAD_WITH(file, "DATA=store"), 0);
+    assert_string_equal(settings.data_directory, "store");
+    assert_int_equal(symlink("../store", "etc/store"), 0);
+    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
 }
 
 static void variables_keep_the_ports_that_other_nodes_take_from_the_file(void **state)
@@ -282,6 +337,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_has_its_own_variable_whose_errors_name_it),
         cmocka_unit_test(variables_lie_between_the_file_and_the_flags),
+        cmocka_unit_test(an_empty_variable_chooses_no_cluster_and_drops_no_restriction),
+        cmocka_unit_test(a_path_that_would_be_misread_is_refused),
+        cmocka_unit_test(data_is_beside_the_file_unless_that_would_hide_a_directory),
         cmocka_unit_test(variables_keep_the_ports_that_other_nodes_take_from_the_file),
         cmocka_unit_test(a_secret_in_place_of_its_path_is_not_repeated),
         cmocka_unit_test(unknown_variables_get_the_closest_name),

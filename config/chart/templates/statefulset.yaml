@@ -58,8 +58,10 @@ spec:
           env:
             {{- include "consens.env" . | nindent 12 }}
             {{- range $variable, $value := mergeOverwrite $env .Values.env }}
+            {{- if ne (toJson $value) (quote "") }}
             - name: {{ $variable }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+            {{- end }}
             {{- end }}
           ports:
             - name: peer

@@ -10,6 +10,7 @@
 #include "cli/remote/url.h"
 #include "config/members.h"
 #include "config/value.h"
+#include "config/variables.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -186,6 +187,7 @@ find_endpoints(struct given *given, struct endpoints *out, struct error *out_err
         out->items[0].advice =
             "That is the default node; name another with --endpoints or "
             "CONSENS_ENDPOINTS, or with --config and --node";
+        return is_found && variables_check_default_node(environ, out_error);
     }
     return is_found;
 }

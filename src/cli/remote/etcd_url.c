@@ -407,7 +407,8 @@ int etcd_url_open(const struct remote *remote, struct etcd_url *out)
     const char *list = own.config != NULL
                            ? own.endpoints
                            : choose(own.endpoints, "ETCDCTL_ENDPOINTS", text);
-    if (!prepare(remote, list, out)) {
+    struct error later; // target_find() reports it
+    if (!sources_check_filled(&remote->target, &later) || !prepare(remote, list, out)) {
         return CLI_CONTINUE;
     }
     int code = probe(out, own.endpoints == NULL || out->request.certificate != NULL);

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/offset.h"
+#include "cli/console.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/remote.h"
@@ -288,7 +289,14 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
-    if (remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0) {
+    struct error error = {0};
+    bool takes_fence = remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0;
+    if ((takes_fence || strcmp(argv[0], "lock") == 0) &&
+        !environment_check_filled(environ, "CONSENS_FENCE", "write without a fence",
+                                  &error)) {
+        return console_fail(argv[0], CLI_USAGE, &error);
+    }
+    if (takes_fence) {
         remote->values[OPTION_FENCE] =
             environment_read("CONSENS_FENCE", remote->fence_variable);
     }

@@ -6,8 +6,6 @@
 
 #include "base/log.h"
 
-#include <stdlib.h>
-
 /* Either of --endpoints and --config hides both variables, which may name another cluster. */
 void sources_read(const struct target_options *options, struct sources *out)
 {
@@ -25,10 +23,20 @@ void sources_read(const struct target_options *options, struct sources *out)
                  : out->account != NULL
                      ? NULL
                      : environment_read("CONSENS_TOKEN", out->variables[2]);
-    // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    out->is_token_blank = out->token == NULL && getenv("CONSENS_TOKEN") != NULL;
     out->ca = options->ca != NULL ? options->ca
                                   : environment_read("CONSENS_CA", out->variables[3]);
+}
+
+bool sources_check_filled(const struct target_options *options, struct error *out_error)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    return options->endpoints != NULL || options->config != NULL ||
+           environment_read("CONSENS_ENDPOINTS", text) != NULL ||
+           (environment_check_filled(environ, "CONSENS_ENDPOINTS",
+                                     "use CONSENS_CONFIG or the default node",
+                                     out_error) &&
+            environment_check_filled(environ, "CONSENS_CONFIG", "use the default node",
+                                     out_error));
 }
 
 /*

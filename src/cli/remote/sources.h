@@ -18,12 +18,14 @@ struct sources { // NULL: not given
     const char *token;
     const struct account_text *account;
     const char *ca;
-    bool is_token_blank; // CONSENS_TOKEN is set, but empty
     char variables[5][ENVIRONMENT_TEXT_BYTES];
 };
 
 /* An option takes precedence over its variable. */
 void sources_read(const struct target_options *options, struct sources *out);
+
+/* False: an empty CONSENS_ENDPOINTS or CONSENS_CONFIG was meant to name the cluster. */
+bool sources_check_filled(const struct target_options *options, struct error *out_error);
 
 /*
  * For a command that needs no variable to find its nodes, and so can do without them all.

@@ -15,6 +15,7 @@
 #include "config/environment.h"
 #include "config/members.h"
 #include "config/settings.h"
+#include "config/variables.h"
 #include "fs/files.h"
 
 #include <errno.h>
@@ -307,10 +308,11 @@ static bool find_credential(const struct sources *sources,
     }
     if (may_act_as_root(settings, sources->endpoints != NULL ? &target->endpoints.items[0]
                                                              : NULL)) {
-        return sources->is_token_blank // probably by a command that failed
-                   ? error_set(out_error, "CONSENS_TOKEN is set but empty; set it to a "
-                                          "token, or unset it to act as root")
-                   : act_as_root(settings, &target->credential, out_error);
+        return environment_check_filled(environ, "CONSENS_TOKEN", "act as root",
+                                        out_error) &&
+               environment_check_filled(environ, "CONSENS_USER", "act as root",
+                                        out_error) &&
+               act_as_root(settings, &target->credential, out_error);
     }
     // Whoever writes https:// or names a CA expects encryption.
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
@@ -386,6 +388,8 @@ static bool read_own_endpoints(const struct sources *sources,
     bool is_parsed = endpoints_parse(list, out_endpoints, out_error);
     if (sources->config == NULL && strcmp(list, CONSENS_DEFAULT_ENDPOINT ",") == 0) {
         out_endpoints->items[0].advice = advice_for_default_endpoint();
+        return out_settings->is_from_variables ||
+               variables_check_default_node(environ, out_error);
     }
     return is_parsed;
 }
@@ -396,12 +400,18 @@ find(const struct target_options *options, struct target *target, struct error *
     struct sources sources = {0};
     struct settings settings = {0};
     sources_read(options, &sources);
+    if (!sources_check_filled(options, out_error)) {
+        return CLI_USAGE;
+    }
     bool is_found =
         sources.endpoints == NULL
             ? read_own_endpoints(&sources, options->needs_credential, &settings,
                                  &target->endpoints, out_error)
             : read_named_endpoints(&sources, &settings, &target->endpoints, out_error);
-    if (!is_found) {
+    bool is_plain = sources.token == NULL && settings.secret[0] == '\0';
+    if (!is_found || (is_plain && !environment_check_filled(environ, "CONSENS_SECRET",
+                                                            "connect without encryption",
+                                                            out_error))) {
         return CLI_USAGE;
     }
     if (!find_credential(&sources, &settings, target, out_error)) {

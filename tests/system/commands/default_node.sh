@@ -39,6 +39,22 @@ like 'likewise CONSENS_CLIENT' '^0 named ' "$(run 'ETCD=1 CLIENT=tcp://127.0.0.1
 "$consens" init --secret secret >out 2>&1
 like 'a command that needs no node ignores the list' '^0 cs1_' "$(run NODES=127.0.0.1:4000 token root --secret secret)"
 like 'an invalid secret is never skipped' '^2  .*CONSENS_SECRET' "$(run "SECRET=$(tail -n 1 secret)" get k)"
+for mistake in CONSENS_{ENDPOINTS,CONFIG,NODES,HTTP,CLIENT,SECRET}= 'CONSENS_ENDPOINTS=" "' \
+    {CONSENS_ENDPOINT,consens_endpoints,CONSENS_CONFIG_FILE,CONSENS_PORT,ETCDCTL_ENDPOINTS}=4000; do
+    env "$mistake" "$consens" del k 2>err
+    code=$?
+    like "$mistake takes no default" "^2 .*${mistake%%=*}" "$code $(cat err)"
+    [ "$mistake" != CONSENS_SECRET= ] || continue
+    is '... and does not matter beside an option' named "$(env "$mistake" "$consens" get k --endpoints "$(url 1)")"
+done
+for command in ready top 'snapshot save backup'; do
+    # shellcheck disable=SC2086 # several words
+    like "$command refuses an empty variable too" '^[12]  .*CONSENS_ENDPOINTS is set but empty' "$(run ENDPOINTS= $command)"
+done
+is 'other empty and unknown variables are harmless' '0 default ' "$(run 'ETCD= DATA= COLOR=red' get k)"
+like 'an empty CONSENS_FENCE writes nothing' '^2  .*CONSENS_FENCE is set but empty' "$(run FENCE= put k unfenced)"
+like '... and takes no lock' '^2  .*CONSENS_FENCE is set but empty' "$(run FENCE= lock l -- true)"
+is '... and does not hinder a read' '0 default ' "$(run FENCE= get k)"
 is 'the default node is untouched' default "$(get 0 k)"
 
 # ---- the default node is down, and a file in the usual place names another cluster

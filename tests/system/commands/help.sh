@@ -81,7 +81,6 @@ gives 2 'see "consens help put"' 'consens put app/color grey -stale'
 gives 0 'usage: consens put' 'consens put -h app/color grey'
 for off in --prefix=false --prefix=0 --json=false; do gives 2 'omit it$' "consens del app/color $off"; done
 gives 2 '"; an empty prefix would delete every key$' "consens del --prefix ''"
-gives 2 'ignores ETCDCTL_ENDPOINTS' 'ETCDCTL_ENDPOINTS=localhost:2379 consens del app/ --prefix'
 gives 2 'ls PREFIX --limit N' 'consens get app/ --limit 1'
 gives 2 'ls PREFIX --delimiter /' 'consens get -keys app/'
 gives 2 'use --keep --must-exist' 'consens put app/color grey --ignore-lease'
