@@ -233,6 +233,7 @@ static bool is_audited(const struct authorizer *authorizer, const struct request
     if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
         return settings->security != SERVICE_OPEN || settings->audits_writes ||
                request->command.op.number == OP_AUTH_CHANGE ||
+               request->command.op.number == OP_ERASE ||
                kv_auth_is_enabled(replica_state(authorizer->replica));
     }
     return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES ||

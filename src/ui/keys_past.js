@@ -58,7 +58,8 @@ export class Past {
       read = await readKeyAt(this.#key, this.#cursor, this.#signal);
     } catch (error) {
       if (!isLost(error)) throw error;
-      this.end = oldestOf(error);
+      // An erased value names no oldest revision.
+      this.end = oldestOf(error) || Number(this.#cursor) + 1;
       return null;
     }
     const { item, revision } = read;

@@ -114,6 +114,10 @@ bool etcd_may_lack(const struct world *world,
                    const struct node *node,
                    uint64_t revision,
                    bool needs_old_values);
+/* True if the log has erased a value that a key of this range had at the revision, or later. */
+bool etcd_has_erased(struct world *world,
+                     const struct operation *range,
+                     uint64_t revision);
 
 /* ---- etcd_watches.c ---- */
 /* False: the client reads too slowly. */

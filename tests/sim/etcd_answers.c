@@ -38,6 +38,62 @@ bool etcd_may_lack(const struct world *world,
            (world->swarm.history_bytes != 0 || !has_seen_all);
 }
 
+/* True if an erasure up to this state has removed the value that the key had at the revision. */
+static bool is_erased(const struct ledger *ledger,
+                      const struct model *state,
+                      uint32_t key,
+                      uint64_t revision)
+{
+    if (state->erased[key] <= revision) {
+        return false;
+    }
+    const struct model *then = ledger_state(ledger, ledger_find(ledger, revision));
+    const struct model *later =
+        ledger_state(ledger, ledger_find(ledger, state->erased[key]));
+    return then->items[key].version > 0 &&
+           then->items[key].modified != later->items[key].modified;
+}
+
+static const struct model *last_state(const struct ledger *ledger)
+{
+    return ledger_state(ledger, ledger->states.bytes / sizeof(struct model) - 1);
+}
+
+bool etcd_has_erased(struct world *world,
+                     const struct operation *range,
+                     uint64_t revision)
+{
+    ledger_advance(world);
+    const struct ledger *ledger = &world->etcd.ledger;
+    const struct model *state = last_state(ledger);
+    for (uint32_t key = 0; key < MODEL_KEYS; key++) {
+        for (uint64_t at = revision;
+             at < state->erased[key] && model_covers(range->key, range->end, key); at++) {
+            if (is_erased(ledger, state, key, at)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* True if the read's range had a value at the revision that is erased in this state. */
+static bool reads_erased(const struct ledger *ledger,
+                         const struct model *state,
+                         const struct operation *read,
+                         uint64_t revision)
+{
+    for (uint32_t key = 0; key < MODEL_KEYS && !read->listing.keys_only; key++) {
+        const bool is_read = read->number == OP_GET
+                                 ? key == model_find_key(read->key)
+                                 : model_covers(read->key, read->end, key);
+        if (is_read && is_erased(ledger, state, key, revision)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- writes ---- */
 
 static void judge_write(struct world *world,
@@ -116,7 +172,10 @@ static bool may_refuse(const struct world *world,
                        uint64_t revision)
 {
     uint64_t current = kv_revision(replica_state(node->replica));
+    const struct ledger *ledger = &world->etcd.ledger;
     return etcd_may_lack(world, node, revision, true) ||
+           reads_erased(ledger, last_state(ledger), &call->request.command.op,
+                        revision) ||
            (call->request.is_etcd &&
             revision < ledger_mark(&world->etcd.ledger, current));
 }
@@ -149,6 +208,11 @@ static bool judge_revision(struct world *world,
                                : ETCD_SAW_LOST] += is_lost;
     } else if (wanted < response->current_revision) {
         sights[call->is_later_page ? ETCD_SAW_PAGE : ETCD_SAW_PAST]++;
+        const struct operation *read = &call->request.command.op;
+        if (read->number == OP_GET && !is_local(call) && acked != NULL &&
+            reads_erased(&world->etcd.ledger, acked, read, wanted)) {
+            etcd_fail(world, call, "V8", "it shows an erased value");
+        }
     }
     if (!is_right) {
         etcd_fail(world, call, "I13", "it shows or refuses the wrong revision");

@@ -247,6 +247,9 @@ static void draw_lease_call(struct world *world, struct sim_etcd_call *call)
     op->lease = draw_below(world, MODEL_LEASES) + (op->number != OP_LEASES);
     if (op->number == OP_LEASE_GRANT) {
         op->amount = (int64_t)draw_life(world);
+    } else if (op->number == OP_LEASE && world->etcd.call_count % 2 == 0) {
+        const uint32_t key = (uint32_t)draw_below(world, MODEL_KEYS);
+        *op = (struct operation){.number = OP_ERASE, .key = model_key(key)};
     } else if (op->number == OP_LEASE) {
         op->listing.limit = 1 + draw_below(world, PAGE_MAX);
     } else if (op->number == OP_COMPACT) {

@@ -189,9 +189,10 @@ void etcd_judge_watch_end(struct world *world,
     uint64_t revision = kv_revision(replica_state(node->replica));
     bool is_compacted = watch->request.is_etcd &&
                         watch->known + 1 < ledger_mark(&world->etcd.ledger, revision);
-    bool is_lost =
-        response->result.status == CS_CHANGES_LOST &&
-        (is_compacted || etcd_may_lack(world, node, watch->known, wants_previous(watch)));
+    bool is_lost = response->result.status == CS_CHANGES_LOST &&
+                   (is_compacted ||
+                    etcd_may_lack(world, node, watch->known, wants_previous(watch)) ||
+                    etcd_has_erased(world, &watch->request.command.op, watch->known));
     if (response->result.status != CS_OK && !is_lost) {
         etcd_fail(world, watch, "K11", "it ends without need");
     }

@@ -551,6 +551,9 @@ static enum cs_status run(struct model *model,
         return CS_OK;
     case OP_COMPACT:
         return run_compact(model, (uint64_t)op->amount);
+    case OP_ERASE:
+        model->erased[model_find_key(op->key)] = model->revision;
+        return CS_OK;
     case OP_ANNOUNCE: // of "n" and a seat
         model->announced |= 1u << (op->key.data[1] - '0');
         model->revision += model->revision == 0;

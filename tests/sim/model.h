@@ -43,6 +43,7 @@ struct model {
     bool has_mark;
     uint32_t announced; // seats, as bits
     struct model_item items[MODEL_KEYS];
+    uint64_t erased[MODEL_KEYS]; // the revision at each key's last erasure
     struct model_lease leases[MODEL_LEASES + 1];
 };
 

@@ -49,6 +49,7 @@ void watchers_reset(struct world *world)
         uint64_t kind = random_below(random, sizeof prefixes / sizeof prefixes[0]);
         watcher->is_exact = random_permille(random, 200);
         watcher->is_every = random_permille(random, 200);
+        watcher->is_latest = !watcher->is_every && i % 2 == 1;
         watcher->keys_only = random_permille(random, 200);
         watcher->slow_permille =
             (uint32_t)random_skewed(random, 1, 1 + SLOW_PERMILLE_MAX) - 1;
@@ -109,7 +110,8 @@ void watchers_deliver(struct world *world, struct node *node, uint32_t index)
         .watching = {.has_since = true,
                      .since = watcher->known,
                      .is_exact = watcher->is_exact,
-                     .is_every = watcher->is_every},
+                     .is_every = watcher->is_every,
+                     .is_latest = watcher->is_latest},
     };
     TRACE(world, node, "watcher %u asks for %s behind %llu%s", index, watcher->prefix,
           (unsigned long long)watcher->known, watcher->is_every ? ", every change" : "");
@@ -336,21 +338,29 @@ void watchers_judge_turn(struct world *world, struct node *node)
     }
 }
 
-/* The node has sent a reset, or changes_lost. */
+/* True if the node must have all changes that the watcher lacks. */
+static bool
+is_kept(struct world *world, const struct node *node, const struct sim_watcher *watcher)
+{
+    const struct operation range = {.key = view_of_text(watcher->prefix)};
+    return node->watched.life == node->life && watcher->known != 0 &&
+           world->swarm.history_bytes == 0 &&
+           watcher->known >= node->watched.first_revision &&
+           kv_revision(replica_state(node->replica)) <= watcher->known + KEPT_REVISIONS &&
+           !(world->swarm.has_etcd && etcd_has_erased(world, &range, watcher->known));
+}
+
+/* The node has sent `skipped`, a reset, or changes_lost. */
 static void judge_loss(struct world *world, const struct node *node, uint64_t client)
 {
     struct sim_watcher *watcher = &world->watchers[client - FIRST_CLIENT];
     uint64_t revision = kv_revision(replica_state(node->replica));
-    bool is_kept = node->watched.life == node->life && watcher->known != 0 &&
-                   world->swarm.history_bytes == 0 &&
-                   watcher->known >= node->watched.first_revision &&
-                   revision <= watcher->known + KEPT_REVISIONS;
     if (watcher->is_void) {
         watcher->is_void = false;
         world->stats->watches_void++;
     } else if (watcher->known > revision) {
         fail_dark(world, node, client, "it loses its copy, only as its node lags");
-    } else if (watcher->is_every && is_kept) {
+    } else if (!watcher->is_latest && is_kept(world, node, watcher)) {
         fail_dark(world, node, client, "it loses changes that its node must have");
     }
 }
@@ -391,7 +401,8 @@ bool watchers_take_line(struct world *world,
     TRACE(world, node, "tells watcher %llu: event %u, revision %llu, %u items",
           (unsigned long long)(client - FIRST_CLIENT), reply->event,
           (unsigned long long)reply->revision, reply->list_count);
-    if (reply->event == WATCH_EVENT_RESET) {
+    if (reply->event == WATCH_EVENT_RESET ||
+        (reply->event == WATCH_EVENT_SKIPPED && !watcher->is_void)) {
         judge_loss(world, node, client);
     } else if (watcher->is_void) {
         fail_dark(world, node, client, "a line goes on from a revision that never was");

@@ -34,6 +34,7 @@ struct sim_watcher {
     uint64_t number; // of its watch; answers to earlier ones are late
     bool is_exact;
     bool is_every;
+    bool is_latest;
     bool keys_only;
     char prefix[KEY_NAME_BYTES];
     uint64_t known;    // revision up to which it knows all

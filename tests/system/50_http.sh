@@ -2,6 +2,7 @@
 . "$(dirname "$0")/lib.sh"
 
 with_threads 2 # each has buffers, which count in the limits of memory below
+export CONSENS_LIMITS_HISTORY=16M # likewise
 free_ports 3
 start_all
 until_true 20 all_ready

@@ -3,6 +3,7 @@
 # restart has the right state in the end, and hundreds of them hold up nobody.
 . "$(dirname "$0")/lib.sh"
 
+export CONSENS_LIMITS_HISTORY=16M # a slow client misses more than that
 free_ports 1
 start 0
 until_true 20 is_ready 0

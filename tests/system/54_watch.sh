@@ -2,6 +2,7 @@
 # Watches over the client port of three real nodes: changes come, a client goes on at another node after
 # kill -9, and one that does not read skips changes and ends with the right state.
 . "$(dirname "$0")/lib.sh"
+export CONSENS_LIMITS_HISTORY=16M # the slow client misses more than that
 free_ports 3
 start_all
 until_true 20 all_ready

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 unset CONSENS_ENDPOINTS CONSENS_FENCE VISUAL EDITOR
 free_ports 1
-start_all
+CONSENS_LIMITS_HISTORY=16M start_all
 until_true 20 all_ready
 is 'the node is ready' 0 $?
 export CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000)) TMPDIR=$work consens
@@ -200,8 +200,6 @@ is_watching() { "$consens" put w/a 1 --quiet; has_printed "$1" w/a; }
 for file in lines objects commands; do until_true 10 is_watching $file; done
 "$consens" put w/b 'x
 y' --owner w/a --quiet
-# A watch may coalesce a put that it has not printed yet with the delete.
-for file in lines commands; do until_true 10 has_printed $file 'put w/b'; done
 "$consens" del w/a --quiet
 for file in lines commands; do until_true 10 has_printed $file 'owner w/b'; done
 like 'watch prints a line for each change' \

@@ -140,11 +140,9 @@ static void each_change_is_a_line(void **state)
     tell(WATCH_EVENT_SYNC, 7, NOTHING);
     tell(WATCH_EVENT_CHANGES, 8, PUT("a\n", text));
     end();
-    char expected[400];
+    char expected[500];
     (void)snprintf(expected, sizeof expected,
-                   "6 put a1 one\\ntwo\\\\\\t\\x1b\n7 expired a1\n8 put a\\n %.256s... "
-                   "(399 bytes)\n",
-                   text);
+                   "6 put a1 one\\ntwo\\\\\\t\\x1b\n7 expired a1\n8 put a\\n %s\n", text);
     assert_string_equal(watching.run.out, expected);
     assert_non_null(strstr(watching.run.err, "consens watch: malformed: "));
 }
@@ -221,6 +219,7 @@ static void each_line_has_a_number_to_resume_from(void **state)
     tell_all(WATCH_EVENT_CHANGES, 20, owned, 2);
     tell(WATCH_EVENT_CHANGES, 21, PUT("a\xc2\x9b", "\x9b"));
     end();
+    assert_non_null(strstr(watching.run.err, "intermediate values are missing"));
     assert_string_equal(watching.run.out, "7 put a1 x\n8 put a\\x20b y z\n"
                                           "8 put a1 x\n8 put a\\x20b y z\n"
                                           "19 deleted a1\n19 owner a2\n"
@@ -252,13 +251,13 @@ static void lines_report_the_deletes_of_a_reset_and_invent_none(void **state)
     assert_non_null(strstr(watching.run.err, "Some deletes are unknown"));
 }
 
-static void with_every_a_command_hears_each_change(void **state)
+static void a_command_hears_each_change(void **state)
 {
     (void)state;
     static const char script[] = "echo $CONSENS_SINCE $CONSENS_KEY $(cat)";
     const struct response_item zero = {.key = view_of("a1\0b", 4),
                                        .reason = REASON_DELETED};
-    begin((const char *const[]){"consens", "watch", "a", "--every", NULL},
+    begin((const char *const[]){"consens", "watch", "a", NULL},
           (const char *const[]){"--", "sh", "-c", script, NULL});
     tell(WATCH_EVENT_CHANGES, 6, PUT("a1", "one"));
     tell(WATCH_EVENT_CHANGES, 7, PUT("a1", "two"));
@@ -282,7 +281,7 @@ int main(void)
         cmocka_unit_test(a_command_hears_also_of_what_a_reset_leaves_out),
         cmocka_unit_test(each_line_has_a_number_to_resume_from),
         cmocka_unit_test(lines_report_the_deletes_of_a_reset_and_invent_none),
-        cmocka_unit_test(with_every_a_command_hears_each_change),
+        cmocka_unit_test(a_command_hears_each_change),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

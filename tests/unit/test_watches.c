@@ -307,13 +307,44 @@ static void a_client_goes_on_at_another_node(void **state)
     uint32_t items = copy->items;
     resume(copy, 2, false);
     await_sync(copy);
-    assert_int_equal(copy->events[WATCH_EVENT_SKIPPED], 1);
+    assert_int_equal(copy->events[WATCH_EVENT_SKIPPED], 0);
     assert_int_equal(copy->events[WATCH_EVENT_RESET], 1);
-    assert_int_equal(copy->items, items + 2); // each key once
-    // With nothing missed there is nothing to skip.
-    resume(copy, 0, false);
+    assert_int_equal(copy->items, items + 3);
+}
+
+static void a_client_may_ask_for_only_the_latest_values(void **state)
+{
+    (void)state;
+    write_keys("accc");
+    struct watching latest = {.has_since = true, .since = 1, .is_latest = true};
+    struct copy *copy = watch(1, "", &latest);
     await_sync(copy);
     assert_int_equal(copy->events[WATCH_EVENT_SKIPPED], 1);
+    assert_int_equal(copy->items, 1);
+    latest.since = copy->revision; // with nothing missed there is nothing to skip
+    copy = watch(2, "", &latest);
+    await_sync(copy);
+    assert_int_equal(copy->events[WATCH_EVENT_SKIPPED], 0);
+}
+
+static void a_client_is_told_that_an_erased_value_is_left_out(void **state)
+{
+    (void)state;
+    write_keys("abcbcb");
+    write_command(
+        &(struct command){.op = {.number = OP_ERASE, .key = view_of_text("b")}});
+    struct watching since = {.has_since = true, .since = 1};
+    struct copy *all = watch(1, "", &since);
+    await_sync(all);
+    assert_int_equal(all->events[WATCH_EVENT_SKIPPED], 1);
+    assert_int_equal(all->items, 3); // c twice, and the current value of b
+    since.is_every = true;
+    struct copy *other = watch(2, "c", &since);
+    const struct copy *every = watch(2, "", &since);
+    await_sync(other);
+    assert_int_equal(other->items, 2);
+    assert_int_equal(nodes_await(nodes, every->ticket, 1000)->reply.result.status,
+                     CS_CHANGES_LOST);
 }
 
 static void where_removed_keys_are_forgotten_the_state_comes_anew(void **state)
@@ -326,6 +357,7 @@ static void where_removed_keys_are_forgotten_the_state_comes_anew(void **state)
     remove_key("a");
     struct kv *kv = nodes->node[2].replica->kv;
     deletions_forget(&kv->deletions, kv_revision(kv));
+    overwrite_news(2);
     resume(copy, 2, false);
     await_sync(copy);
     assert_int_equal(copy->events[WATCH_EVENT_RESET], 2);
@@ -581,6 +613,8 @@ int main(void)
         ON_NODES(syncs_come_while_there_is_a_quorum),
         ON_NODES(since_0_begins_with_the_whole_state),
         ON_NODES(a_client_goes_on_at_another_node),
+        ON_NODES(a_client_may_ask_for_only_the_latest_values),
+        ON_NODES(a_client_is_told_that_an_erased_value_is_left_out),
         ON_NODES(where_removed_keys_are_forgotten_the_state_comes_anew),
         ON_NODES(a_slow_client_skips_and_ends_with_the_same_state),
         ON_NODES(changes_behind_a_walk_are_told_or_walked_to_again),

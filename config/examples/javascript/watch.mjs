@@ -48,7 +48,7 @@ async function* follow(client, prefix) {
     let since = 0;
     for (;;) {
         const index = client.index;
-        const path = `/?watch&prefix=${encodeURIComponent(prefix)}&since=${since}&heartbeat=1s`;
+        const path = `/?watch&prefix=${encodeURIComponent(prefix)}&since=${since}&heartbeat=1s&latest`;
         try {
             for await (const { revision, isReset, changes } of updates(events(client, index, path))) {
                 if (isReset) keys.clear();

@@ -45,7 +45,7 @@ def follow(client: Client, prefix: str) -> Iterator[dict[str, str]]:
     revision = 0
     while True:
         index = client.index
-        path = f"/?watch&prefix={urllib.parse.quote(prefix)}&since={revision}&heartbeat=1s"
+        path = f"/?watch&prefix={urllib.parse.quote(prefix)}&since={revision}&heartbeat=1s&latest"
         try:
             with client.open(index, path, SILENCE_S) as stream:
                 for revision, is_reset, changes in updates(stream):

@@ -74,7 +74,7 @@ like '... also for a backup' '^0 to create, 1 to update, 1 to delete, 1 to skip'
 for i in 0 1 2; do kill_nine $i; done
 
 # ---- a deletion that is larger than the history
-free_ports 1 && etcd_ports=() && start_all && until_true 30 all_ready
+free_ports 1 && etcd_ports=() && start 0 CONSENS_LIMITS_HISTORY=16M && until_true 30 all_ready
 CONSENS_ENDPOINTS=$(url 0) log=node-0.log
 head -c 1000000 /dev/urandom >value
 code -XPUT "$(url 0)/app/[1-20]?ttl=1h" --data-binary @value >out

@@ -3,7 +3,7 @@
 # shellcheck source=tests/system/times/lib.sh
 . "$(dirname "$0")/lib.sh"
 free_ports 1
-start 0 && until_true 30 all_ready
+start 0 CONSENS_LIMITS_HISTORY=16M && until_true 30 all_ready
 writes() { on 0 history --prefix "$@" 2>err | cut -f1,3- | tr '\t\n' ' |'; }
 commands() {
     /usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" history --prefix "$@" --endpoints "$(url 0)" </dev/null |
@@ -44,6 +44,14 @@ like 'a transaction is one line' '^6 mixed 2 keys' "$(writes ap)"
 seq -f "{\"key\":\"long/%g$(printf %01000d 0)\",\"value\":\"\"}" 4500 | on 0 import >out
 on 0 clear long/ >out
 is '... and so is a revision of several events' $'deleted\t4500 keys' "$(on 0 history --prefix long/ --limit 1 2>err | cut -f3,4)"
+
+
+# The search goes backward: over a quiet stretch, and into a crowded one.
+code -XPUT "$(url 0)/busy/a?timeout=[10001-13000]ms" -d 1 >out
+last=$(field 0 revision)
+code -XPUT "$(url 0)/quiet?timeout=[10001-11000]ms" -d 1 >out
+is 'a busy prefix has its latest writes' "$(seq "$last" -1 $((last - 4)) | xargs)" "$(writes busy/ --limit 5 | grep -oP '\d+(?= put)' | xargs)"
+is '... and all of them, once each' "$(seq "$last" -1 $((last - 2999)) | cksum)" "$(on 0 history --prefix busy/ --limit 5000 | cut -f1 | cksum)"
 
 head -c 1000000 /dev/zero >value
 for _ in {1..20}; do on 0 put other --file value --quiet; done
