@@ -203,7 +203,7 @@ bool option_applies_to_step(enum option_id id, uint32_t operation);
 bool option_set(enum option_id id, struct option_value value, struct request *request);
 /*
  * True for a 0 or an empty string that JSON and transactions take as "not given". That holds only
- * where no restriction is lost: an empty owner would make a key permanent, so option_set() refuses it.
+ * where no restriction is lost. An empty owner would make a key permanent, and is refused.
  */
 bool option_is_blank(enum option_id id, struct option_value value);
 /* Stores the value without a check. */

@@ -103,6 +103,6 @@ bool request_may_be_dropped(const struct request *request)
 {
     uint32_t number = request->command.op.number;
     // A late renewal does no harm, and may save its lease.
-    return number == OP_TXN || number == OP_LOGIN ||
+    return number == OP_TXN || number == OP_LOGIN || request->must_be_undoable ||
            (request->is_etcd && op_is_write(number) && number != OP_LEASE_RENEW);
 }

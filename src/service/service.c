@@ -496,7 +496,8 @@ uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
-    if (read_path_has_work(&service->reads) ||
+    if (service->writes.deletions.waiting.first != NULL ||
+        read_path_has_work(&service->reads) ||
         revocation_has_work(&service->revocation) || dispatch_has_work(service)) {
         return now_ms;
     }

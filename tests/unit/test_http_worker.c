@@ -127,7 +127,8 @@ static void options_are_answered_for_every_path(void **state)
         const char *text;
         const char *allow;
     } rows[] = {
-        {"OPTIONS / HTTP/1.0\r\n\r\n", "GET, HEAD, OPTIONS"}, // option httpchk of haproxy
+        {"OPTIONS / HTTP/1.0\r\n\r\n",
+         "GET, HEAD, DELETE, OPTIONS"}, // option httpchk of haproxy
         {"OPTIONS /k HTTP/1.1\r\nHost: x\r\n\r\n",
          "GET, HEAD, PUT, POST, DELETE, OPTIONS"},
         {"OPTIONS /-/live HTTP/1.1\r\nHost: x\r\n\r\n", "GET, HEAD, OPTIONS"},

@@ -133,7 +133,7 @@ static bool refuse_unknown(const struct parser *parser, struct cs_view name)
                   names.text + 1);
 }
 
-/* Form encoders write a space as '+', and other clients mean a plus sign. A guess names another key. */
+/* Form encoders write a space as '+', while other clients mean a plus sign. */
 static bool has_ambiguous_key(int id, struct cs_view encoded)
 {
     bool is_key = id == PARAMETER_PREFIX || id == OPTION_END || id == OPTION_AFTER ||

@@ -12,7 +12,6 @@ enum {
     // Past this size, or a quarter of the cap, a revision takes over old items of TAKEN_BYTES_MIN.
     // Copies would take long, and double the memory until the table has returned its own.
     COPIED_BYTES_MAX = 4 * 1024 * 1024,
-    TAKEN_BYTES_MIN = 512,
     TAKEN_KEY_BYTES_MIN = 128, // a shorter key is copied anyway
     RECENT_BLOCKS = 8,         // are searched first
 };

@@ -149,6 +149,8 @@ void history_trim(struct history *history, uint64_t time_ms, uint64_t work);
 uint64_t history_bytes(const struct history *history);
 /* True if it would drop nothing without its holds, apart from revisions that are too old. */
 bool history_fits_cap(const struct history *history);
+/* A new revision that takes at most these bytes (deletion_size.h) keeps all its old values. */
+uint64_t history_room(const struct history *history);
 /* The newest revision's part of appended_bytes. */
 static inline uint64_t history_last_bytes(const struct history *history)
 {

@@ -19,6 +19,8 @@
 
 enum {
     BLOCK_RECORDS = 1024,
+    TAKEN_BYTES_MIN =
+        512, // of a key and its value; a smaller item is never VALUE_IN_ITEM
     SLOT_BYTES = sizeof(void *) + sizeof(uint32_t), // of a block, for each record
 };
 

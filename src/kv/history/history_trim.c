@@ -10,6 +10,7 @@
  * (V6). A revision is dropped at once, and freed record by record.
  */
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "base/work.h"
 #include "kv/history/history_store.h"
 #include "kv/history/revision_view.h"
@@ -19,6 +20,7 @@
 
 enum {
     CHANGE_EIGHTHS = 5,
+    GAP_SHARE = 16,          // a fifo wastes at most a page of its smallest chunk
     SLACK_SHARE = 128,       // of a limit, for the unused parts of chunks
     RECORDS_MAX = INT32_MAX, // the links in blocks have 32 bits
     FREED_BYTES = 1024,      // per unit of work
@@ -230,6 +232,15 @@ static inline uint64_t count_used(const struct history *history)
 bool history_fits_cap(const struct history *history)
 {
     return count_used(history) <= limit_for(history, 0, 0);
+}
+
+/* Earlier changes give way only down to their share. The fifos leave gaps between large values. */
+uint64_t history_room(const struct history *history)
+{
+    const uint64_t limit = limit_for(history, 0, 0);
+    const uint64_t room =
+        limit - smaller(count_used(history), limit / 8 * CHANGE_EIGHTHS);
+    return room - room / GAP_SHARE;
 }
 
 static inline enum step choose_step(const struct history *history,

@@ -84,7 +84,7 @@ static struct owner *add_owner(struct expiries *expiries, struct cs_view key)
 {
     struct owner *owner =
         cells_take(expiries->cells, CELL_OWNER, sizeof *owner + key.bytes);
-    *owner = (struct owner){.key_bytes = key.bytes};
+    *owner = (struct owner){.key_bytes = (uint32_t)key.bytes};
     memcpy(owner->key, key.data, key.bytes);
     LIST_INIT(&owner->owned);
     (void)RB_INSERT(owner_tree, &expiries->owners, owner);
@@ -124,6 +124,12 @@ struct owner *expiries_take_deleted(struct expiries *expiries)
 
 /* ---- expiries ---------------------------------------------------------------------- */
 
+static uint64_t bytes_of(struct expiry *expiry)
+{
+    const struct item *item = item_of_expiry(expiry);
+    return (uint64_t)item->key_bytes + item->value_bytes;
+}
+
 void expiries_link(struct expiries *expiries, struct expiry *expiry, struct cs_view owner)
 {
     if (expiry->deadline_ms > 0) {
@@ -136,6 +142,7 @@ void expiries_link(struct expiries *expiries, struct expiry *expiry, struct cs_v
             expiry->owner == NULL ? add_owner(expiries, owner) : expiry->owner;
         LIST_INSERT_HEAD(&expiry->owner->owned, expiry, owned);
         expiry->owner->owned_count++;
+        expiry->owner->owned_bytes += bytes_of(expiry);
     }
 }
 
@@ -148,6 +155,7 @@ void expiries_unlink(struct expiries *expiries, struct expiry *expiry)
     if (owner != NULL) {
         LIST_REMOVE(expiry, owned);
         owner->owned_count--;
+        owner->owned_bytes -= bytes_of(expiry);
         if (owner->owned_count == 0 && !owner->is_deleted) {
             drop_owner(expiries, owner);
         }

@@ -22,9 +22,10 @@ struct owner { // a key that owns others; it may be absent during a request
     RB_ENTRY(owner) links;
     LIST_HEAD(owned_list, expiry) owned;
     uint64_t owned_count;
+    uint64_t owned_bytes; // of their keys and values
     STAILQ_ENTRY(owner) deleted_next;
     bool is_deleted; // the current request has deleted its key
-    size_t key_bytes;
+    uint32_t key_bytes;
     uint8_t key[];
 };
 

@@ -246,7 +246,17 @@ uint64_t write_path_add(struct write_path *writes,
     }
     waiter->state = WAITER_SUBMITTED;
     waiter->item = new_write(writes, waiter, &request->command);
-    if (request->wait_ms == 0 || !join_queue(writes, waiter)) {
+    if (request->must_be_undoable) {
+        waiter->must_be_undoable =
+            deletion_size_applies(replica_state(writes->replica), &request->command);
+    }
+    if (request->wait_ms > 0 && join_queue(writes, waiter)) {
+        return waiter->id;
+    }
+    if (request->must_be_undoable && waiter->must_be_undoable) {
+        waiter->is_untried = true;
+        barrier_add(writes->barrier, waiter); // a node that lags would miss keys
+    } else {
         pacer_add(&writes->pacer, waiter, &request->command);
     }
     return waiter->id;
@@ -397,6 +407,17 @@ static void refuse_disconnected(struct write_path *writes, struct waiter *waiter
     responder_finish_text(writes->responder, waiter, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
 }
 
+static void submit(struct write_path *writes, struct waiter *waiter)
+{
+    waiter->state = WAITER_SUBMITTED;
+    waiter->is_untried = false;
+    if (waiter->must_be_undoable) {
+        waiter_list_push(&writes->deletions.waiting, waiter);
+    } else {
+        replica_submit(writes->replica, waiter->item);
+    }
+}
+
 void write_path_retry(struct write_path *writes, struct waiter *waiter)
 {
     if (responder_has_lost(writes->responder, waiter->client, waiter->descriptor)) {
@@ -407,8 +428,7 @@ void write_path_retry(struct write_path *writes, struct waiter *waiter)
         return; // the state machine would not notice that root's token is gone
     }
     long_polls_resume(writes->polls, waiter, WAITER_SUBMITTED);
-    waiter->is_untried = false;
-    replica_submit(writes->replica, waiter->item);
+    submit(writes, waiter);
 }
 
 /* The write's conditions are true. The queue is idle until the write has its outcome. */
@@ -489,6 +509,7 @@ void write_path_serve_queues(struct write_path *writes)
         queue_move(queue, &polls->due); // round-robin
         work += STEP_WORK + serve_queue(writes, queue);
     }
+    deletion_check_flush(&writes->deletions, &writes->pacer);
 }
 
 /* ---- timeouts and cancellation ---- */
@@ -514,7 +535,9 @@ void write_path_expire(struct write_path *writes, struct waiter *waiter)
 
 void write_path_conclude(struct write_path *writes, struct waiter *waiter)
 {
-    if (is_still_blocked(writes, waiter)) {
+    if (waiter->is_untried) {
+        submit(writes, waiter);
+    } else if (is_still_blocked(writes, waiter)) {
         keep_place(writes, waiter);
         finish_held(writes, waiter);
     } else {

@@ -8,7 +8,7 @@
 #define CONSENS_SERVICE_WRITE_PATH_H
 
 #include "base/error.h"
-#include "service/keys/pacer.h"
+#include "service/keys/deletion_check.h"
 #include "service/keys/queue_positions.h"
 #include "service/pending/barrier.h"
 
@@ -25,6 +25,7 @@ struct write_path {
     struct long_polls *polls;
     struct barrier *barrier;
     struct queue_positions positions;
+    struct deletion_check deletions;
     struct pacer pacer;
     struct waiter_list cancelled; // in flight when cancelled; they may come back
     struct write_failure failure;
@@ -46,11 +47,11 @@ void write_path_explain_txn(struct write_path *writes,
 void write_path_retry(struct write_path *writes, struct waiter *waiter);
 /* A held write's wait has timed out: it passes a barrier, or is submitted one last time. */
 void write_path_expire(struct write_path *writes, struct waiter *waiter);
-/* An expired write has passed its barrier: it is refused or submitted. */
+/* An expired write, or a new one that must be undoable, has passed its barrier. */
 void write_path_conclude(struct write_path *writes, struct waiter *waiter);
 void write_path_cancel(struct write_path *writes, struct waiter *waiter);
 
-/* End of a turn: refuses cancelled writes that were returned, and serves the woken queues. */
+/* End of a turn: refuses cancelled writes that were returned; serves woken queues and deletions. */
 void write_path_refuse_returned(struct write_path *writes);
 void write_path_serve_queues(struct write_path *writes);
 

@@ -117,6 +117,7 @@ struct waiter {
     bool is_untried;   // writes: held without having been proposed
     bool has_turn;     // writes: the queue of `key` waits for its outcome
     bool waits_for_prefix;
+    bool must_be_undoable;    // writes: each attempt passes deletion_check.h
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;
     struct share share; // of a long poll

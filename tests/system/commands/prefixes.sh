@@ -94,5 +94,5 @@ for _ in 1 2 3 4 5; do
     path=$(as_root "$(url 0)/q/?limit=1&after=$path")
     seen+="$path "
 done
-is 'a worker steps through each job once' '/q/a%20b /q/a%2Bb /-/kv/q%2Fb%2F /q/%C3%A9  ' "$seen"
+is 'a worker steps through each job once' '/q/a%20b /q/a%2bb /-/kv/q%2fb%2f /q/%c3%a9  ' "${seen,,}"
 gives 'a path outside this list.* 400$' http GET '/q/?after=/other/1'

@@ -45,9 +45,10 @@ is "an expired host can neither add a service nor renew" "409 200 404" "$(follow
 code -XPUT "$(url 0)/slots/[1-3]" -d '' >/dev/null 2>&1
 is "a fourth client gets no slot, and frees none" "412 404 200 404 3" "$(follow Semaphore) $(get 0 slots/ | wc -l)"
 
-is "an empty queue has nothing to claim" "200 400" "$(follow 'Work queue' 2,3)"
-is "a worker claims a job" "201 200 201" "$(follow 'Work queue' 1,3)"
-is "a second one cannot claim or remove it" "200 412 400 200 400" "$(follow 'Work queue' 2,6)"
+is "an empty queue has nothing to claim" "200 400" "$(follow 'Work queue' 3,4)"
+is "a worker claims a job" "201 200 201" "$(follow 'Work queue' 2,4)"
+is "a second one cannot claim or remove it" "200 412 400 200 400" "$(follow 'Work queue' '3,4p;7,9')"
+is "and is not offered the same job again" "" "$(get 0 "tasks/?limit=1&after=$(cat "$work/task")")"
 
 is "no page is kept without its article" "409 404" "$(follow Cache 2) $(statuses pages/7)"
 

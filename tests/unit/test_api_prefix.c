@@ -1,0 +1,48 @@
+// The rule for a prefix that deletes, reverts or grants.
+#include "api/prefix.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static void each_loose_prefix_needs_its_own_option(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *key;
+        const char *end;
+        const char *needed; // "": no option
+    } rows[] = {
+        {"app/", "", ""},          {"user:", "", ""},
+        {"/app/", "", ""},         {"a", "b", ""},
+        {"app", "", "--partial"},  {"app/a", "", "--partial"},
+        {"app-", "", "--partial"}, {"", "", "--all"},
+        {"/", "", "--all"},        {"/:/", "", "--all"},
+        {"", "b", "--all"},        {"/", "b", "--all"},
+        {"0", ":", "--all"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct key_range range = {view_of_text(rows[i].key),
+                                        view_of_text(rows[i].end)};
+        for (int given = 0; given < 4; given++) {
+            const struct prefix_options options = {given % 2 == 1, given / 2 == 1};
+            const char *refusal = prefix_find_refusal(range, options);
+            if (rows[i].needed[0] == '\0' ||
+                (strcmp(rows[i].needed, "--all") == 0 ? options.is_all
+                                                      : options.is_partial)) {
+                assert_null(refusal);
+            } else {
+                assert_true(refusal != NULL && strstr(refusal, rows[i].needed) != NULL);
+            }
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_loose_prefix_needs_its_own_option),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
