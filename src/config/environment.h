@@ -25,8 +25,8 @@ const char *environment_find(char *const *variables,
                              char out_text[ENVIRONMENT_TEXT_BYTES]);
 
 /*
- * Refuses a variable that is set but empty, as after a mistake in a script. Call it wherever "unset"
- * would choose another cluster or drop a restriction. `otherwise` completes "unset it to ...".
+ * Refuses a variable that is set but empty, as after a mistake in a script. Call it wherever
+ * "unset" would choose another cluster or drop a restriction. `otherwise` follows "unset it to".
  */
 bool environment_check_filled(char *const *variables,
                               const char *name,

@@ -491,6 +491,10 @@ static bool load_native(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error)
 {
+    if (source->secret != NULL && source->secret[0] == '\0') { // in a file, "" means none
+        return error_set(out_error,
+                         "--secret is empty; pass the secret's file, or omit the option");
+    }
     if (!apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
         !apply_flag("server/data", source->data, "--data", settings, out_error) ||
         !choose_members(source, settings, out_error)) {

@@ -124,6 +124,7 @@ static void an_empty_variable_chooses_no_cluster_and_drops_no_restriction(void *
                        (int)strcspn(RISKY[i], "="), RISKY[i]);
         assert_refused(LOAD(RISKY[i]), words);
     }
+    assert_refused(LOAD_WITH(SOURCE(.secret = ""), "ETCD="), "--secret is empty");
     assert_int_equal(LOAD("RESTORE=", "RECOVER=", "ETCD=", "ADOPT=", "LOG_LEVEL="), 0);
     assert_int_equal(LOAD("SECRET=", "INSECURE=1"), 0);
     scratch_write("one.cfg", "cluster\n    secret = filed\n");

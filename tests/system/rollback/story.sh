@@ -36,7 +36,7 @@ os.pwrite(os.open("nodes.clock", os.O_WRONLY), struct.pack("q16xq", ahead, ahead
 os.pwrite(os.open("commands.clock", os.O_WRONLY), struct.pack("q", ahead), 16)' $ahead
 }
 timed() { LD_PRELOAD=$preload CHAOS_CONTROL=$work/commands.clock "$@"; }
-admin() { CONSENS_USER=${root:-} timed consens "$@" --timeout 60s; }
+admin() { timed env ${root:+"CONSENS_USER=$root"} consens "$@" --timeout 60s; }
 is_recording() { admin ls app/ --at 0s; }
 
 # ---- the cluster
