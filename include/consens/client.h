@@ -367,9 +367,8 @@ CONSENS_API consens_request_t *consens_request_list(const void *prefix,
                                                     size_t prefix_bytes);
 /*
  * Changes a list so that it asks for the page after `page`, or returns false if that was the last.
- * The pages show one revision while the history (server/limits/history) has it. After that, the
- * list continues at the current one: `revision` then differs from that of the page before. With
- * consens_request_set_revision() it fails instead. In a new cluster it ends with NEW_CLUSTER.
+ * All pages show the revision of the first. If the history has lost it, the request ends with
+ * CONSENS_CHANGES_LOST: start again with a new list. In a new cluster it ends with NEW_CLUSTER.
  */
 CONSENS_API bool consens_request_next_page(consens_request_t *list,
                                            const struct consens_answer *page);

@@ -517,17 +517,9 @@ static void refuse(struct calls *calls,
         refusal.answer.applied = CONSENS_APPLIED_NO;
         is_again = true;
     }
-    // In the next two cases only the form of the try was wrong. So the node is not avoided, and the
+    // In these two cases only the form of the try was wrong. So the node is not avoided, and the
     // refusal is dropped: it must not become the outcome at the deadline.
-    bool is_amended = tries_amend(future, response->result.status);
-    if (response->result.status == CS_MALFORMED && !is_amended &&
-        !call->omits_preference && future->request->base.past.preferred != 0) {
-        call->omits_preference = true; // a node before release 0.4.0
-        outcome_fini(&refusal);
-        schedule_retry(calls, call, now_ms);
-        return;
-    }
-    if (is_amended ||
+    if (tries_amend(future, response->result.status) ||
         (response->result.status == CS_TOO_LARGE && call->is_merged &&
          !request_is_write(future->request))) { // for the batch, but not alone
         outcome_fini(&refusal);

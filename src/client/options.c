@@ -189,7 +189,6 @@ void consens_request_set_owned_by(consens_request_t *request,
 void consens_request_set_revision(consens_request_t *request, uint64_t revision)
 {
     set_number(request, OPTION_REVISION, revision);
-    request->base.past.preferred = 0;
 }
 
 bool consens_request_next_page(consens_request_t *list, const struct consens_answer *page)
@@ -200,7 +199,10 @@ bool consens_request_next_page(consens_request_t *list, const struct consens_ans
     const struct consens_item *last = page->items[page->item_count - 1];
     consens_request_set_after(list, last->key, last->key_bytes);
     list->base.wait_ms = 0; // the rest may be empty by now
-    list->base.past.preferred = list->base.past.revision == 0 ? page->revision : 0;
+    list->base.past = (struct past){.revision = page->revision};
+    if (list->base.consistency == REQUEST_LOCAL) {
+        list->base.min_revision = page->revision; // the next node may lag
+    }
     list->cluster = page->cluster;
     return true;
 }

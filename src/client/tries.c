@@ -242,7 +242,6 @@ void tries_describe(const struct tries *tries,
     wire->timeout_ms = timeout_ms;
     wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire->watching = call->position;
-    wire->past.preferred = call->omits_preference ? 0 : wire->past.preferred;
     wire->has_unless_revision &= !call->omits_unless_revision;
     wire->wants_leases &= !call->omits_newer_options;
     wire->must_be_undoable &= !call->omits_newer_options;

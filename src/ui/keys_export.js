@@ -17,7 +17,17 @@ const NAME_CHARACTERS = 60;
 const NEWLINE = 0x0a;
 
 /**
- * The node's lines go into the file as they are.
+ * Ends the line whose newline is at `end` with the mark by which `consens import` notices a cut file.
+ * @param {Blob} lines
+ * @param {number} end
+ * @param {'first' | 'last'} name
+ */
+function mark(lines, end, name) {
+  return new Blob([lines.slice(0, end - 1), `, "export":"${name}"}`, lines.slice(end)]);
+}
+
+/**
+ * The node's lines go into the file as they are, except for the marks.
  * @param {Uint8Array} prefix
  * @param {(progress: Progress) => void} onProgress
  * @param {AbortSignal} signal
@@ -27,6 +37,7 @@ async function readPages(prefix, onProgress, signal) {
   const pages = [];
   /** @type {Uint8Array | null} */
   let after = null;
+  let firstEnd = 0;
   for (;;) {
     const { body, headers } = await send(exportRequest(prefix, progress.revision, after), { signal });
     progress.revision = Number(headers.get('Consens-Revision'));
@@ -36,7 +47,12 @@ async function readPages(prefix, onProgress, signal) {
       throw new Error(`The page exports at most ${formatBytes(EXPORT_BYTES_MAX)}.`);
     }
     pages.push(new Blob([/** @type {BlobPart} */ (body)]));
-    if (!/rel="next"/.test(headers.get('Link') ?? '')) return { ...progress, pages };
+    firstEnd ||= body.indexOf(NEWLINE);
+    if (!/rel="next"/.test(headers.get('Link') ?? '')) {
+      const lines = new Blob(pages);
+      const file = progress.count > 1 ? mark(mark(lines, lines.size - 1, 'last'), firstEnd, 'first') : lines;
+      return { ...progress, file };
+    }
     onProgress(progress);
     after = fromJson(JSON.parse(toText(body.subarray(body.lastIndexOf(NEWLINE, -2) + 1)) ?? '').key);
   }
@@ -80,14 +96,14 @@ export function openExport(prefix) {
     fill(result);
     fill(progress, 'Reading…');
     try {
-      const { revision, count, bytes, pages } = await readPages(prefix, (so) => {
+      const { revision, count, bytes, file } = await readPages(prefix, (so) => {
         fill(progress, `Reading… ${plural(so.count, 'key')}, ${formatBytes(so.bytes)}`);
       }, life.signal);
       const name = fileName(prefix, revision);
       if (count === 0) {
         fill(result, notice('info', 'There are no such keys, so no file was saved.'));
       } else {
-        saveFile(name, pages);
+        saveFile(name, [file]);
         fill(result, notice('ok', `Exported ${plural(count, 'key')} (${formatBytes(bytes)}) at revision ${revision}.`),
           h('p', { class: 'hint' }, 'The file has the values unencrypted. To load it, run ',
             h('code', {}, `consens import ${quote(name)}`)));

@@ -14,7 +14,7 @@ const ROWS_MAX = 100;
 const SLASH = 0x2f;
 
 /**
- * Each page is read at the current revision, so a busy store cannot make it fail.
+ * All pages are read at the revision of the first.
  * @param {Uint8Array} prefix
  * @param {(sizes: Sizes) => void} onProgress
  * @param {AbortSignal} signal
@@ -26,8 +26,9 @@ async function measure(prefix, onProgress, signal) {
   let group = null;
   /** @type {Uint8Array | null} */
   let key = null;
-  for (let hasMore = true; hasMore;) {
-    const { body, headers } = await send(exportRequest(prefix, 0, key), { signal });
+  for (let hasMore = true, revision = 0; hasMore;) {
+    const { body, headers } = await send(exportRequest(prefix, revision, key), { signal });
+    revision = Number(headers.get('Consens-Revision'));
     for (const line of (toText(body) ?? '').split('\n').filter(Boolean)) {
       const item = JSON.parse(line);
       key = fromJson(item.key);

@@ -39,7 +39,7 @@ size_t in_json_mark_bytes(struct cs_view text);
 
 struct json_t;
 
-/* NULL: the text is malformed or too deep. The caller releases the value with json_decref(). */
+/* NULL: the text is malformed, or has too many levels or parts. Release it with json_decref(). */
 struct json_t *in_json_load(struct cs_view text);
 /* The bytes of a string. Any other value, and NULL, has none. */
 struct cs_view in_json_view(const struct json_t *value);

@@ -43,7 +43,8 @@ class Source:
             self.page = {name: value for name, value in request.items() if name not in ("wait_ms", "min_revision",
                                                                                         "consistency")}
             self.page["after"] = more["items"][-1][0]
-            self.page["revision" if "revision" in request else "prefer_revision"] = revision
+            self.page.pop("prefer_revision", None)
+            self.page["revision"] = revision
 
     def draw(self, number, state, past):
         """`past`: the items at each revision of which the model is sure."""

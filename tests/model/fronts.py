@@ -178,7 +178,7 @@ class Http:
         if "Link" in reply.headers:
             link = dict(part.partition("=")[::2] for part in re.split("[?&>]", reply.headers["Link"])[1:-1])
             got["next"] = (urllib.parse.unquote_to_bytes(link["after"]),
-                           int(link["revision" if "revision" in request else "prefer-revision"]))
+                           int(link["revision"]))
         is_problem = reply.headers["Content-Type"] == "application/problem+json"
         if got["body"] and (is_problem or (request["op"] == "txn" and reply.status == 200)):
             got["body"] = json.loads(got["body"])

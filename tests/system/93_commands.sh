@@ -231,22 +231,14 @@ seq -f '{"key":"many/%05g","value":"1"}' 3000 >"$work/many"
 echo '{"key":"many/00001","value":"2"}' >>"$work/many"
 answers 'later lines count' '0' '3001 keys' import - <"$work/many"
 is '... of thousands' '3000 2' "$("$consens" ls many/ | wc -l) $("$consens" get many/00001)"
-# export_during COMMAND...: the pipe is full, and so the last page is unread, while COMMAND runs.
-export_during() {
-    "$consens" export many/ 2>"$work/err" | { read -r && "$@" >"$work/out" && tail -n 1; }
-}
-like 'the pages of an export show one revision' '"many/03000","value":"1"' \
-    "$(export_during "$consens" put many/03000 2)$(cat "$work/err")"
 head -c 1000000 /dev/zero >"$work/large"
-fill_history() { "$consens" put many/03000 3 && curl -sS -T "$work/large" "$(url 0)/large?timeout=[10-29]s"; }
-like '... until the history has lost it' '"many/03000","value":"3"' "$(export_during fill_history)"
-like '... which a warning says' 'warning: the first [12]000 keys.*server/limits/history' "$(cat "$work/err")"
-answers '... and with --revision it fails' 4 '' export many/ --revision "$revision"
+curl -sS -T "$work/large" "$(url 0)/large?timeout=[10-29]s" >"$work/out"
+answers 'an export of a lost revision fails' 4 '' export many/ --revision "$revision"
 like '... as over HTTP' '^410 [1-9][0-9]*$' \
     "$(curl -sS -o "$work/out" -D - "$(url 0)/e?revision=$revision" |
         awk 'NR == 1 || tolower($1) == "consens-oldest-revision:" { print $2 + 0 }' | xargs)"
 answers 'a bad line is 2' 2 '' import - <<<$'{"key":"many/x","value":"1"}\n{"key":1}'
-like '... and named, with what was done' $'line 2 of stdin: .*' "$err"
-like '... and how far it came' '1 key was written' "$err"
+like '... and named' $'line 2 of stdin: .*' "$err"
+like '... and nothing is written' 'nothing was written' "$err"
 answers 'a closed pipe is no error worth a word' 0 dir/a ls dir/a
 is '... nor a sentence' '' "$({ "$consens" export many/ | head -n 1 >"$work/out"; } 2>&1)"

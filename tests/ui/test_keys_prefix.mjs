@@ -1,5 +1,6 @@
 // Exporting, measuring and deleting a prefix. PREFIX_KEYS sets the size of the large one.
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { execFileSync } from 'node:child_process';
 import { program } from './cluster.mjs';
 import { button, confirm, dialog, pathOf, sharedNode, stored, transact } from './keys_support.mjs';
@@ -36,6 +37,8 @@ test('prefix: an export has one revision, and consens import restores every byte
     await page.getByText('Exported 6 keys').waitFor();
     assert.equal(await count(node, 'out/'), 7);
     await node.must('DELETE', '/out/?recurse');
+    const lines = (await readFile(await download.path(), 'utf8')).trim().split('\n');
+    assert.deepEqual(lines.map((line) => line.match(/, "export":"(\w+)"}$/)?.[1] ?? '').join(), 'first,,,,,last');
     await cluster.command('import', await download.path());
     assert.deepEqual(await contents(), before);
     assert.deepEqual(await values(before), valuesBefore);

@@ -15,8 +15,7 @@
 #define ETCD "{\"header\":{\"cluster_id\":14841639068965178418}"
 
 struct result {
-    struct cs_buffer text; // KEY=VALUE; for each key, then LINE: ERROR
-    uint32_t warnings;
+    struct cs_buffer text; // KEY=VALUE; for each key, with ! for a lock, then LINE: ERROR
     bool is_partial;
     size_t memory_bytes;
 };
@@ -37,7 +36,7 @@ static struct result read_all(const char *text)
     while (import_file_take(&file, &error) == IMPORT_OBJECT &&
            import_fields_read(&fields, &file, &key, &error)) {
         buffer_append(&result.text, key.key.data, key.key.bytes);
-        buffer_append(&result.text, "=", 1);
+        buffer_append(&result.text, key.is_lock ? "!" : "=", 1);
         buffer_append(&result.text, key.value.data, key.value.bytes);
         buffer_append(&result.text, ";", 1);
     }
@@ -46,7 +45,6 @@ static struct result read_all(const char *text)
         (void)error_set(&end, "%u: %s", (unsigned)file.line, error.text);
     }
     buffer_append(&result.text, end.text, strlen(end.text) + 1);
-    result.warnings = fields.warned_count;
     result.is_partial = file.is_partial;
     result.memory_bytes = input.bytes.capacity_bytes;
     import_fields_fini(&fields);
@@ -66,7 +64,7 @@ static void a_lease_survives_rounding_and_quotes(void **state)
          9007199254740993},
         {"\"lease\":9223372036854776000,\"lease_id\":\"9223372036854775807\"", INT64_MAX},
         {"\"lease\":1e+18,\"lease_id\":\"1000000000000000001\"", 1000000000000000001},
-        {"\"lease_id\":\"7\"", 0},
+        {"\"lease_id\":\"7\"", -1},
         {"\"lease\":\"-9223372036854775808\"", INT64_MIN},
         {"\"lease\":8,\"lease_id\":\"7\"", 8},
         {"\"lease\":0,\"lease_id\":\"7\"", 0},
@@ -98,37 +96,31 @@ static void each_layout_and_each_store_gives_its_keys(void **state)
     static const struct {
         const char *text;
         const char *keys;
-        uint32_t warnings;
     } rows[] = {
-        {"", "", 0},
-        {MARK A "\r\n\r\n \t\r\n" MARK B, BOTH, 0},
-        {"[" A ",\n" B "]\n[]\n[" A "]", BOTH "a=1;", 0},
-        {"{\n \"key\": \"a\",\n \"value\": \"1\",\n \"owner\": null\n}" B, BOTH, 0},
-        {"{\"code\":\"ok\",\"key\":\"a\",\"value_base64\":\"/w==\"}", "a=\xff;", 0},
-        {"{\"key\":\"a\",\"value\":\"1\",\"ttl\":3}"
-         "{\"key\":\"a\",\"value\":\"2\",\"ttl\":3}",
-         "a=1;a=2;", 1},
-        {"{\"header\":{},\"key\":\"a\",\"value\":\"1\",\"kvs\":[]}", "a=1;", 2},
-        {ETCD "}", "", 0},
+        {"", ""},
+        {MARK A "\r\n\r\n \t\r\n" MARK B, BOTH},
+        {"[" A ",\n" B "]\n[]\n[" A "]", BOTH "a=1;"},
+        {"{\n \"key\": \"a\",\n \"value\": \"1\",\n \"owner\": null\n}" B, BOTH},
+        {"{\"code\":\"ok\",\"key\":\"a\",\"value_base64\":\"/w==\"}", "a=\xff;"},
+        {ETCD "}", ""},
         {ETCD ",\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":2,\"mod_revision\":2,"
               "\"version\":1,\"value\":\"MQ==\"}],\"count\":1}\n" B,
-         BOTH, 0},
-        {ETCD ",\n \"kvs\" : [{\"key\":\"YQ==\",\"lease\":7587869165355128000}]}", "a=;",
-         2},
-        {"[{\"key\":\"YQ==\",\"mod_revision\":2,\"value\":\"MQ==\"}]", "a=1;", 0},
+         BOTH},
+        {ETCD ",\n \"kvs\" : [{\"key\":\"YQ==\",\"lease\":0}]}", "a=;"},
+        {"[{\"key\":\"YQ==\",\"mod_revision\":2,\"value\":\"MQ==\"}]", "a=1;"},
+        {"{\"key\":\"YQ==\",\"mod_revision\":2,\"value\":\"MQ==\"}", "a=1;"},
         {"[{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\"},"
          "{\"key\":\"d/\",\"flags\":0,\"value\":null}]",
-         "a=1;d/=;", 0},
-        {"[{\"key\":\"a\",\"flags\":null,\"value\":\"MQ==\"}]", "a=1;", 0},
-        {"[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "a=1;", 1},
-        {"[{\"key\":\"a\",\"flags\":18446744073709551615,\"value\":\"MQ==\"}]", "a=1;",
-         1},
-        {"{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\"}", "a=MQ==;", 2},
+         "a=1;d/=;"},
+        {"[{\"key\":\"a\",\"flags\":null,\"value\":\"MQ==\"}]", "a=1;"},
+        {"{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\"}", "a=1;"},
+        {"{\"LockIndex\":0,\"Key\":\"a\",\"Flags\":0,\"Value\":\"MQ==\"}", "a=1;"},
+        {"{\"Key\":\"a\",\"Flags\":0,\"Value\":null,\"Session\":\"adf4\"}", "a!;"},
+        {"{\"key\":\"a\",\"flags\":3304740253564472300,\"value\":\"\"}", "a!;"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct result result = read_all(rows[i].text);
         assert_string_equal((const char *)result.text.data, rows[i].keys);
-        assert_int_equal(result.warnings, rows[i].warnings);
         assert_false(result.is_partial);
         buffer_fini(&result.text);
     }
@@ -148,6 +140,13 @@ static void an_error_names_its_line_and_its_cause(void **state)
         {"key,value", "1: expected an object like"},
         {"{\"key\":\"port\",\"value\":8080}", "1: \"value\" is not a string"},
         {"{\"key\":\"a\"}", "1: \"value\" is missing"},
+        {"{\"key\":\"a\",\"value\":\"1\",\"ttl\":3}", "1: the field \"ttl\" is unknown"},
+        {"{\"key\":\"a\",\"value\":\"1\",\"kvs\":[]}", "1: the field \"kvs\" is unknown"},
+        {"{\"key\":\"a\",\"value\":\"1\",\"owner\":\"\"}", "1: \"owner\" is empty"},
+        {"{\"Key\":\"a\",\"Value\":\"true\"}", "1: \"key\" is missing"},
+        {ETCD ",\"kvs\":[{\"key\":\"YQ==\",\"lease\":7}]}", "1: the key has a lease"},
+        {"{\"key\":\"a\",\"flags\":42,\"value\":\"\"}", "1: the key has flags"},
+        {"{\"key\":\"a\",\"flags\":18446744073709551615}", "1: the key has flags"},
         {"{\"a\":\"1\"}", "1: \"key\" is missing"},
         {"[{\"prefix\":\"d/\"}]", "1: this is a key prefix"},
         {"{\"key\":\"a\",\"value\":\"\",\"ttl_ms\":\"3s\"}", "1: \"ttl_ms\" is not"},

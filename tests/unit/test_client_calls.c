@@ -387,7 +387,7 @@ static void a_node_that_comes_back_is_used_again(void **state)
     }
 }
 
-static void a_page_prefers_its_revision_unless_the_node_rejects_that(void **state)
+static void the_next_page_has_the_revision_of_the_first_or_fails(void **state)
 {
     struct client_hand *hand = *state;
     const struct consens_item *const items[] = {
@@ -401,14 +401,18 @@ static void a_page_prefers_its_revision_unless_the_node_rejects_that(void **stat
     assert_true(consens_request_next_page(list, &page));
     consens_future_t *future = client_hand_send(hand, list);
     struct request sent = client_hand_take(hand, 0);
-    assert_int_equal(sent.past.preferred, 7);
-    assert_int_equal(sent.wait_ms, 0);
-    client_hand_say(hand, 0, &sent, CS_MALFORMED);
-    sent = client_hand_take(hand, 0);
+    assert_int_equal(sent.past.revision, 7);
     assert_int_equal(sent.past.preferred, 0);
+    assert_int_equal(sent.wait_ms, 0);
     assert_true(view_is_text(sent.command.op.listing.after, "b"));
-    client_hand_say(hand, 0, &sent, CS_MALFORMED); // for another reason
-    client_world_assert_end(future, CONSENS_MALFORMED, CONSENS_APPLIED_NO);
+    client_hand_say(hand, 0, &sent, CS_FUTURE_REVISION);
+    client_world_assert_end(future, CONSENS_FUTURE_REVISION, CONSENS_APPLIED_NO);
+    list = consens_request_list("", 0);
+    consens_request_set_consistency(list, CONSENS_LOCAL);
+    assert_true(consens_request_next_page(list, &page));
+    future = client_hand_send(hand, list);
+    assert_int_equal(client_hand_take(hand, 0).min_revision, 7);
+    consens_future_destroy(&future);
 }
 
 static void results_have_their_items_or_say_that_they_are_dropped(void **state)
@@ -495,7 +499,7 @@ int main(void)
         CLIENT_HAND_TEST(a_replay_without_its_previous_value_says_so),
         CLIENT_HAND_TEST(
             a_lock_that_is_gone_is_no_success_unless_the_caller_named_the_write),
-        CLIENT_HAND_TEST(a_page_prefers_its_revision_unless_the_node_rejects_that),
+        CLIENT_HAND_TEST(the_next_page_has_the_revision_of_the_first_or_fails),
         CLIENT_WORLD_TEST(an_answer_finds_its_call_however_many_went_before),
         CLIENT_WORLD_TEST(a_silent_node_is_left_and_its_late_result_counts),
         CLIENT_WORLD_TEST(answers_that_come_twice_count_once),

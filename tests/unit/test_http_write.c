@@ -134,7 +134,7 @@ static void folders_are_listed_in_three_forms(void **state)
                              .result.value = view_of_buffer(&items)};
     rig_set_reply(&rig, &reply);
     expect("GET /d/?delimiter=/&after=c" HOST "\r\n", 200, "/d/%FF\n/d/e/\n");
-    expect_field("Link", "</d/?delimiter=/&after=d/e/>; rel=\"next\"");
+    expect_field("Link", "</d/?delimiter=/&revision=9&after=d/e/>; rel=\"next\"");
     assert_true(rig_seen(&rig)->request.command.op.listing.keys_only);
     expect(
         "GET /d/" HOST "Accept: application/x-ndjson\r\n\r\n", 200,
@@ -148,12 +148,12 @@ static void folders_are_listed_in_three_forms(void **state)
     expect("GET /d/?limit=2&wait=1s&prefer-revision=7" HOST "\r\n", 200,
            "/d/%FF\n/d/e/\n");
     expect_field("Consens-Lost-Revision", "7");
-    expect_field("Link", "</d/?limit=2&after=d/e/>; rel=\"next\"");
+    expect_field("Link", "</d/?limit=2&revision=9&after=d/e/>; rel=\"next\"");
     rig_ask(&rig, "GET /d//?prefix-hex=61&after-hex=62" HOST "\r\n", &response);
-    expect_field("Link", "</?prefix=d//a&after=d/e/>; rel=\"next\"");
-    atomic_store(&rig.progress.level, LEVEL_RANGES);
-    rig_ask(&rig, "GET /d/?prefer-revision=7" HOST "\r\n", &response);
-    expect_field("Link", "</d/?prefer-revision=9&after=d/e/>; rel=\"next\"");
+    expect_field("Link", "</?prefix=d//a&revision=9&after=d/e/>; rel=\"next\"");
+    rig_ask(&rig, "GET /d/?consistency=local&min-revision=2" HOST "\r\n", &response);
+    expect_field("Link", "</d/?consistency=local&min-revision=9&revision=9&after=d/e/>; "
+                         "rel=\"next\"");
     rig_ask(&rig, "GET /d/?revision=9" HOST "\r\n", &response);
     expect_field("Link", "</d/?revision=9&after=d/e/>; rel=\"next\"");
     reply.result.has_count = true;

@@ -1,7 +1,7 @@
 /*
- * import.c - `consens import FILE`: writes the keys parsed by import_file.c and import_fields.c.
+ * import.c - `consens import FILE`: writes the keys, once import_check.c has accepted the whole file.
  *
- * Keys are batched into transactions, and the next batch is read while a node applies the previous
+ * Keys are batched into transactions, and the next batch is filled while a node applies the previous
  * one. Only one batch is in flight, so the last line for a key wins. A batch that is definitely
  * rejected is resent key by key to find the invalid one. Keys with an owner are written last,
  * because the owner must exist; if it does not, they are skipped.
@@ -14,8 +14,8 @@
 #include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/import/import_check.h"
 #include "cli/import/import_etcd.h"
-#include "cli/import/import_owned.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
 #include "fs/files.h"
@@ -39,12 +39,22 @@ const struct cli_option cli_import_options[] = {
     {"keep-leases", NULL, CLI_FIELD(struct remote, keeps_leases),
      .help = "attach keys to their leases of etcd's API, and skip\n"
              "those whose lease has ended"},
+    {"drop", "FIELD", CLI_FIELD(struct remote, import.dropped),
+     .help = "store keys without this field, such as lease or\n"
+             "flags; may be repeated"},
+    {"allow-partial", NULL, CLI_FIELD(struct remote, import.allows_partial),
+     .help = "accept an export that lacks its last keys"},
+    {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
+     .help = "accept empty input"},
+    {"empty-values", NULL, CLI_FIELD(struct remote, import.has_empty_values),
+     .help = "accept an export of etcd without any value"},
     ETCD_URL_OPTIONS,
     {0},
 };
 
 struct batch { // at most one put per key
     consens_request_t *puts[PUTS_MAX];
+    uint64_t lines[PUTS_MAX]; // of each put
     uint32_t count;
     size_t bytes;
     uint16_t buckets[BUCKETS]; // hash table with linear probing: put index + 1; 0: free
@@ -55,9 +65,7 @@ struct import {
     consens_client_t *client; // NULL: it uses `etcd`
     struct import_etcd etcd;
     struct input input;
-    struct import_file file;
-    struct import_fields fields;
-    struct import_owned owned;
+    struct import_check check;
     struct batch batches[2]; // one is filled while the other is in flight
     uint32_t reading;
     consens_future_t *future; // of the batch in flight
@@ -116,32 +124,30 @@ fail(struct import *import, const char *error_code, const char *format, ...)
     va_end(arguments);
 }
 
-/* Returns the exit code. `put` is the failed request if it was sent alone, else NULL. */
+/* Returns the exit code. `index` is that of the failed put, or of the first one of the request. */
 static int fail_answer(struct import *import,
                        const struct consens_answer *answer,
-                       const consens_request_t *put)
+                       const struct batch *batch,
+                       uint32_t index)
 {
-    char shown[256] = "";
     import->is_rejected = true;
     import->is_unknown |= answer->applied == CONSENS_APPLIED_UNKNOWN;
-    if (put != NULL) {
-        (void)consens_request_format(put, shown, sizeof shown);
-    }
-    fail(import, consens_code_word(answer->code), "%s: %s%s%s", answer->word,
-         answer->detail, put != NULL ? ": " : "", shown);
+    fail(import, consens_code_word(answer->code), "line %llu of %s: \"%s\": %s: %s",
+         (unsigned long long)batch->lines[index], import->input.name,
+         console_show_key(batch->puts[index]->base.command.op.key).text, answer->word,
+         answer->detail);
     return remote_exit_code(answer);
 }
 
-static void skip(struct import *import, const consens_request_t *put)
+static void skip(struct import *import, const struct batch *batch, uint32_t index)
 {
-    size_t bytes = 0;
-    const char *key = consens_request_key(put, &bytes);
+    const struct operation *put = &batch->puts[index]->base.command.op;
     if (import->skipped++ < SKIPPED_SHOWN) {
         console_clear_progress();
-        log_message("consens import: \"%.*s\" is skipped: it cannot be attached to its "
-                    "%s",
-                    (int)(bytes < LOG_LINE_BYTES / 4 ? bytes : LOG_LINE_BYTES / 4), key,
-                    put->base.command.op.lease != 0 ? "lease" : "owner");
+        log_message("consens import: line %llu of %s: \"%s\" is skipped: it cannot be "
+                    "attached to its %s",
+                    (unsigned long long)batch->lines[index], import->input.name,
+                    console_show_key(put->key).text, put->lease != 0 ? "lease" : "owner");
     }
 }
 
@@ -176,9 +182,9 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
                        import->remote->flags[OPTION_IF_ABSENT]) {
                 import->kept++;
             } else if (lacks_holder(answer)) {
-                skip(import, puts[i]);
+                skip(import, batch, from + i);
             } else {
-                int put_code = fail_answer(import, answer, puts[i]);
+                int put_code = fail_answer(import, answer, batch, from + i);
                 code = code == CLI_OK || put_code == CLI_UNKNOWN ? put_code : code;
             }
             consens_future_destroy(&futures[i]);
@@ -225,6 +231,7 @@ static bool drop_existing(struct import *import, struct batch *batch)
             consens_request_destroy(&batch->puts[i]);
             import->kept++;
         } else {
+            batch->lines[batch->count] = batch->lines[i];
             batch->puts[batch->count++] = batch->puts[i];
         }
     }
@@ -250,7 +257,7 @@ static int finish(struct import *import)
     } else if (is_rejected && answer->code != CONSENS_PRECONDITION_FAILED) {
         code = write_singly(import, batch, lacks_holder(answer) ? OWNED_AT_ONCE : 1);
     } else {
-        code = fail_answer(import, answer, NULL);
+        code = fail_answer(import, answer, batch, 0);
     }
     consens_future_destroy(&import->future);
     clear(batch);
@@ -258,9 +265,8 @@ static int finish(struct import *import)
 }
 
 /*
- * Writes a batch through etcd's API, for nodes without a native port. That API has no TTLs or
- * owners. Keys of expired leases are skipped, because they would fail the batch. Returns the exit
- * code.
+ * Writes a batch through etcd's API, for nodes without a native port. Keys of expired leases are
+ * skipped, because they would fail the batch. Returns the exit code.
  */
 static int write_to_etcd(struct import *import, struct batch *batch)
 {
@@ -271,20 +277,13 @@ static int write_to_etcd(struct import *import, struct batch *batch)
     for (uint32_t i = 0; i < batch->count && code == CLI_OK; i++) {
         const struct operation *put = &batch->puts[i]->base.command.op;
         bool is_live = true;
-        if (put->ttl_ms > 0 || put->owner.bytes > 0 ||
-            batch->puts[i]->refusal != CONSENS_OK) {
-            fail(import, "malformed", "%s",
-                 batch->puts[i]->reason != NULL
-                     ? batch->puts[i]->reason
-                     : "a key with a TTL or an owner needs a native port");
-            code = CLI_USAGE;
-        } else if (put->lease != 0) {
+        if (put->lease != 0) {
             code = import_etcd_find_lease(&import->etcd, put->lease, &is_live);
         }
         if (is_live) {
             puts[count++] = batch->puts[i];
         } else {
-            skip(import, batch->puts[i]);
+            skip(import, batch, i);
         }
     }
     if (code == CLI_OK && count > 0) {
@@ -293,7 +292,8 @@ static int write_to_etcd(struct import *import, struct batch *batch)
     }
     if (code != CLI_OK) {
         import->is_rejected = true;
-        fail(import, "failed", "a request to the client URL has failed");
+        fail(import, "failed", "line %llu of %s: a request to the client URL has failed",
+             (unsigned long long)batch->lines[0], import->input.name);
     }
     import->keys += written;
     import->kept += code == CLI_OK ? count - written : 0;
@@ -334,81 +334,54 @@ static int add(struct import *import, const struct import_key *line)
         }
         batch = &import->batches[import->reading];
     }
-    consens_request_t *put = consens_request_put(line->key.data, line->key.bytes,
-                                                 line->value.data, line->value.bytes);
-    if (line->ttl_ms > 0) {
-        consens_request_set_ttl(put, line->ttl_ms);
-    }
-    if (line->owner.bytes > 0) {
-        consens_request_set_owner(put, line->owner.data, line->owner.bytes);
-    }
-    if (line->lease != 0) {
-        request_set_option(put, OPTION_LEASE,
-                           (struct option_value){.number = line->lease});
-    }
     uint16_t *bucket = find_bucket(batch, line->key);
     if (*bucket != 0) {
         consens_request_destroy(&batch->puts[*bucket - 1]); // the last line wins
     } else {
         *bucket = (uint16_t)++batch->count;
     }
-    batch->puts[*bucket - 1] = put;
+    batch->puts[*bucket - 1] = import_check_put_of(line);
+    batch->lines[*bucket - 1] = line->line;
     batch->bytes += bytes;
     return CLI_CONTINUE;
 }
 
-/* ---- reading ------------------------------------------------------------------------ */
+/* ---- the two passes ----------------------------------------------------------------- */
 
-static int fail_owned(struct import *import)
-{
-    fail(import, "failed", "cannot use the temporary file for owned keys: %s",
-         files_strerror(import->owned.error).text);
-    return CLI_IO_ERROR;
-}
-
-static void show_progress(const struct import *import)
+/* Returns the exit code, or CLI_CONTINUE. */
+static int check_next(struct import *import)
 {
     const struct input *input = &import->input;
-    uint64_t percent =
-        input->file_bytes > 0 ? input->taken_bytes * 100 / input->file_bytes : UINT64_MAX;
-    console_show_progress(import->keys, percent);
-}
-
-/* Returns the exit code, or CLI_CONTINUE. */
-static int read_from_file(struct import *import)
-{
-    struct import_key key;
     struct error error = {0};
-    enum import_found found = import_file_take(&import->file, &error);
-    if (found == IMPORT_END || interrupt != 0) {
-        return CLI_OK;
+    int code = import_check_next(&import->check, &error);
+    if (code != CLI_OK && code != CLI_CONTINUE && interrupt == 0) {
+        fail(import, import->check.error_code, "%s", error.text);
     }
-    if (found == IMPORT_UNREADABLE) {
-        fail(import, "failed", "%s cannot be read: %s", import->input.name,
-             files_strerror(import->input.error).text);
-        return CLI_USAGE;
-    }
-    if (found == IMPORT_MALFORMED ||
-        !import_fields_read(&import->fields, &import->file, &key, &error)) {
-        fail(import, "malformed", "line %llu of %s: %s",
-             (unsigned long long)import->file.line, import->input.name, error.text);
-        return CLI_USAGE;
-    }
-    if (key.owner.bytes > 0) {
-        return import_owned_add(&import->owned, &key) ? CLI_CONTINUE : fail_owned(import);
-    }
-    import_owned_drop(&import->owned, key.key);
-    return add(import, &key);
+    console_show_progress(import->check.file.objects,
+                          input->file_bytes > 0
+                              ? input->taken_bytes * 100 / input->file_bytes
+                              : UINT64_MAX);
+    return code;
 }
 
 /* Returns the exit code, or CLI_CONTINUE. */
-static int read_from_owned(struct import *import)
+static int write_next(struct import *import)
 {
+    struct import_spool *keys = &import->check.keys;
     struct import_key key;
-    if (import_owned_take(&import->owned, &key)) {
-        return add(import, &key);
+    const bool was_at_owned = keys->is_at_owned;
+    if (!import_spool_take(keys, &key)) {
+        fail(import, "failed", "the temporary file cannot be read: %s",
+             files_strerror(keys->spool.error).text);
+        return CLI_IO_ERROR;
     }
-    return import->owned.error == 0 ? CLI_OK : fail_owned(import);
+    // The owners get their own transactions, which a missing owner cannot fail.
+    int code = keys->is_at_owned != was_at_owned ? flush(import) : CLI_OK;
+    if (code != CLI_OK || key.key.bytes == 0) {
+        return code;
+    }
+    console_show_progress(import->keys, import->keys * 100 / import->check.file.objects);
+    return add(import, &key);
 }
 
 static void handle_interrupt(int number)
@@ -427,35 +400,28 @@ static void catch_interrupts(void)
     (void)sigaction(SIGTERM, &action, NULL);
 }
 
-static int write_all(struct import *import, int (*read_one)(struct import *import))
+static int run_pass(struct import *import, int (*step)(struct import *import))
 {
     int code = CLI_CONTINUE;
     while (code == CLI_CONTINUE && interrupt == 0) {
-        code = read_one(import);
-        show_progress(import);
+        code = step(import);
     }
+    console_clear_progress();
     if (interrupt != 0) {
         fail(import, "interrupted", "interrupted");
         code = CLI_SIGNALED + interrupt;
     }
-    // The keys before an invalid line are still written.
-    int last_code = flush(import);
-    int end_code = finish(import);
-    code = code == CLI_OK ? last_code : code;
-    return code == CLI_OK ? end_code : code;
+    return code;
 }
 
 /* Returns the exit code. */
 static int run(struct import *import)
 {
-    int code = write_all(import, read_from_file);
-    code = code == CLI_OK ? write_all(import, read_from_owned) : code;
-    console_clear_progress();
-    if (import->file.is_partial) {
-        log_message("consens import: %s is an incomplete etcd export; export again "
-                    "without --limit",
-                    import->input.name);
-    }
+    int code = run_pass(import, check_next);
+    code = code == CLI_OK ? run_pass(import, write_next) : code;
+    code = code == CLI_OK ? flush(import) : code;
+    int end_code = finish(import);
+    code = code == CLI_OK ? end_code : code;
     if (code == CLI_OK && import->skipped > 0) {
         import->is_complete = true;
         fail(import, consens_code_word(CONSENS_NO_OWNER),
@@ -483,6 +449,9 @@ static void print_json(const struct import *import)
     if (import->skipped > 0) {
         json_put_u64(&json, "skipped", import->skipped);
     }
+    if (import->check.locks > 0) {
+        json_put_u64(&json, "locks", import->check.locks);
+    }
     if (import->error_code != NULL) {
         json_put_bytes_flat(&json, "detail", view_of_text(import->reason.text));
     }
@@ -499,6 +468,10 @@ static void print_summary(const struct import *import)
     if (import->kept > 0) {
         log_message("consens import: %s existed and stayed unchanged",
                     plural_of(import->kept, "key").text);
+    }
+    if (import->check.locks > 0) {
+        log_message("consens import: left out %s of Consul's locks",
+                    plural_of(import->check.locks, "key").text);
     }
     if (import->error_code == NULL) {
         (void)printf("%llu keys\n", (unsigned long long)keys); // scripts read this
@@ -545,14 +518,14 @@ int cli_run_import(struct remote *remote)
                              "it takes one file")) {
         return CLI_USAGE;
     }
-    import = (struct import){.remote = remote,
-                             .file.input = &import.input,
-                             .fields.keeps_leases = remote->keeps_leases};
+    import = (struct import){.remote = remote};
+    import_check_init(&import.check, remote, &import.input);
     int code = CLI_USAGE;
     if (input_open(&import.input, remote)) {
         code = open_cluster(&import);
     }
     if (code == CLI_OK) {
+        import.check.is_for_etcd = import.client == NULL;
         catch_interrupts();
         code = run(&import);
         print_summary(&import);
@@ -561,10 +534,8 @@ int cli_run_import(struct remote *remote)
     consens_client_destroy(&import.client);
     json_decref(import.etcd.leases);
     input_close(&import.input);
-    import_owned_fini(&import.owned);
-    import_fields_fini(&import.fields);
+    import_check_fini(&import.check);
     clear(&import.batches[0]);
     clear(&import.batches[1]);
-    buffer_fini(&import.file.packed);
     return code;
 }

@@ -1,16 +1,18 @@
 /* import_fields.c - extracts a key from one JSON object of an export by consens, etcd or Consul. */
 #include "cli/import/import_fields.h"
 
-#include "base/digest.h"
+#include "base/extremes.h"
 #include "base/json.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "cli/console.h"
 #include "wire/reader.h"
 
-enum { NAME_BYTES_SHOWN = 64 };
+// The flags by which Consul's library and `consul lock` mark their keys.
+static const uint64_t CONSUL_LOCK = 0x2ddccbc058a50c18;
+static const uint64_t CONSUL_SEMAPHORE = 0xe0f69a2baa414de0;
 
-enum source { CONSENS = 1, ETCD = 2, CONSUL = 4 }; // the store that wrote the object
+// The store that wrote the object. Consul's HTTP API has other names than its export.
+enum source { CONSENS = 1, ETCD = 2, CONSUL = 4, CONSUL_API = 8 };
 
 enum field {
     FIELD_KEY,
@@ -20,172 +22,141 @@ enum field {
     FIELD_TTL,
     FIELD_OWNER,
     FIELD_PREFIX,
-    FIELD_MOD_REVISION,
     FIELD_LEASE,
     FIELD_LEASE_ID,
     FIELD_FLAGS,
+    FIELD_SESSION,
     FIELD_REVISION,
-    FIELDS_READ, // the fields below are dropped silently: keys get new revisions
+    FIELD_UNUSED, // describes the old store, not the key: keys get new revisions
+    FIELD_COUNT,
 };
 
-static const struct {
-    const char *name;
+static const struct field_name {
+    const char *text;
+    enum field field;
     uint32_t sources; // the stores that write this field
-} FIELDS[] = {
-    [FIELD_KEY] = {"key", CONSENS | ETCD | CONSUL},
-    [FIELD_VALUE] = {"value", CONSENS | ETCD | CONSUL},
-    [FIELD_KEY_BASE64] = {"key_base64", CONSENS}, // both are from `get --json`
-    [FIELD_VALUE_BASE64] = {"value_base64", CONSENS},
-    [FIELD_TTL] = {"ttl_ms", CONSENS | ETCD | CONSUL},
-    [FIELD_OWNER] = {"owner", CONSENS | ETCD | CONSUL},
-    [FIELD_PREFIX] = {"prefix", 0},
-    [FIELD_MOD_REVISION] = {"mod_revision", ETCD},
-    [FIELD_LEASE] = {"lease", CONSENS | ETCD},
-    [FIELD_LEASE_ID] = {"lease_id", CONSENS},
-    [FIELD_FLAGS] = {"flags", CONSUL},
-    [FIELD_REVISION] = {"revision", CONSENS},
-    {"created", CONSENS},
-    {"version", CONSENS | ETCD},
-    {"code", CONSENS},
-    {"item_revision", CONSENS},
-    {"created_revision", CONSENS},
-    {"create_revision", ETCD},
+    bool is_proof;    // that the object comes from there
+} NAMES[] = {
+    {"key", FIELD_KEY, CONSENS | ETCD | CONSUL, false},
+    {"value", FIELD_VALUE, CONSENS | ETCD | CONSUL, false},
+    {"revision", FIELD_REVISION, CONSENS, false},
+    {"created", FIELD_UNUSED, CONSENS, false},
+    {"version", FIELD_UNUSED, CONSENS | ETCD, false},
+    {"ttl_ms", FIELD_TTL, CONSENS | ETCD | CONSUL, false},
+    {"owner", FIELD_OWNER, CONSENS | ETCD | CONSUL, false},
+    {"lease", FIELD_LEASE, CONSENS | ETCD, false},
+    {"lease_id", FIELD_LEASE_ID, CONSENS, false},
+    {"export", FIELD_UNUSED, CONSENS, false},
+    {"prefix", FIELD_PREFIX, 0, false},
+    {"mod_revision", FIELD_UNUSED, ETCD, true},
+    {"create_revision", FIELD_UNUSED, ETCD, true},
+    {"flags", FIELD_FLAGS, CONSUL, true},
+    {"Flags", FIELD_FLAGS, CONSUL_API, true},
+    {"Key", FIELD_KEY, CONSUL_API, false},
+    {"Value", FIELD_VALUE, CONSUL_API, false},
+    {"Session", FIELD_SESSION, CONSUL_API, false},
+    {"LockIndex", FIELD_UNUSED, CONSUL_API, false},
+    {"CreateIndex", FIELD_UNUSED, CONSUL_API, false},
+    {"ModifyIndex", FIELD_UNUSED, CONSUL_API, false},
+    // The rest is from `get --json`.
+    {"key_base64", FIELD_KEY_BASE64, CONSENS, false},
+    {"value_base64", FIELD_VALUE_BASE64, CONSENS, false},
+    {"code", FIELD_UNUSED, CONSENS, false},
+    {"item_revision", FIELD_UNUSED, CONSENS, false},
+    {"created_revision", FIELD_UNUSED, CONSENS, false},
+    {"store_revision", FIELD_UNUSED, CONSENS, false},
+    {"current_revision", FIELD_UNUSED, CONSENS, false},
+    {"ttl_left_ms", FIELD_UNUSED, CONSENS, false},
+    {"lag_ms", FIELD_UNUSED, CONSENS, false},
+    {NULL, FIELD_UNUSED, 0, false},
 };
-
-enum { FIELD_COUNT = sizeof FIELDS / sizeof *FIELDS };
 
 struct object {
     struct import_fields *fields;
-    const struct import_file *file;
-    struct cs_view values[FIELDS_READ]; // as msgpack; empty: missing or null
-    bool is_present[FIELDS_READ];       // true even if the value is null
+    struct cs_view values[FIELD_COUNT]; // as msgpack; empty: missing or null
     enum source source;
+    struct cs_view unknown; // the first such name; without data: none
     struct error *error;
 };
 
-/* ---- warnings ------------------------------------------------------------------------- */
+/* ---- names ---------------------------------------------------------------------------- */
 
-static void warn(const struct object *object, const char *text)
+/* An unknown name gets the last row. */
+static const struct field_name *find_name(struct cs_view text)
 {
-    struct import_fields *fields = object->fields;
-    uint64_t digest = digest_64(text, strlen(text), 0);
-    bool is_new = fields->warned_count < IMPORT_WARNINGS_MAX;
-    for (uint32_t i = 0; i < fields->warned_count && is_new; i++) {
-        is_new = fields->warned[i] != digest;
+    const struct field_name *name = NAMES;
+    while (name->text != NULL && !view_is_text(text, name->text)) {
+        name++;
     }
-    if (is_new) {
-        fields->warned[fields->warned_count++] = digest;
-        console_clear_progress();
-        log_message("consens import: line %llu of %s: %s%s",
-                    (unsigned long long)object->file->line, object->file->input->name,
-                    text,
-                    fields->warned_count == IMPORT_WARNINGS_MAX
-                        ? "; further warnings are not shown"
-                        : "");
+    return name;
+}
+
+static bool is_dropped(const struct object *object, struct cs_view name)
+{
+    const struct cli_list *list = object->fields->dropped;
+    const size_t count = list != NULL ? smaller(list->count, LIMIT_USER_GRANTS) : 0;
+    for (size_t i = 0; i < count; i++) {
+        if (view_is_text(name, list->values[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum source find_source(const struct import_file *file)
+{
+    struct reader reader = reader_over(view_of_buffer(&file->packed), false);
+    if (file->place == IMPORT_IN_ETCD_LIST) {
+        return ETCD;
+    }
+    for (uint32_t left = reader_take_map(&reader, UINT32_MAX); left > 0; left--) {
+        const struct field_name *name = find_name(reader_take_bytes(&reader, SIZE_MAX));
+        if (name->is_proof) {
+            return (enum source)name->sources;
+        }
+        reader_skip(&reader);
+    }
+    return CONSENS;
+}
+
+/* Dropped flags are still read, because they mark locks. */
+static void find_values(struct object *object, const struct import_file *file)
+{
+    struct reader reader = reader_over(view_of_buffer(&file->packed), false);
+    for (uint32_t left = reader_take_map(&reader, UINT32_MAX); left > 0; left--) {
+        const struct cs_view text = reader_take_bytes(&reader, SIZE_MAX);
+        const struct field_name *name = find_name(text);
+        const size_t from = reader.at;
+        const bool is_null = reader_take_nil(&reader);
+        if (!is_null) {
+            reader_skip(&reader);
+        }
+        if (is_null || (name->field != FIELD_FLAGS && is_dropped(object, text))) {
+            continue;
+        }
+        if ((name->sources & object->source) != 0 || name->field == FIELD_PREFIX) {
+            object->values[name->field] = reader_since(&reader, from);
+        }
+        if ((name->sources & object->source) == 0 && object->unknown.data == NULL) {
+            object->unknown = text;
+        }
     }
 }
 
-static void warn_unknown_field(const struct object *object, struct cs_view name)
-{
-    struct error text = {0};
-    (void)error_set(&text,
-                    "the field \"%.*s\" is unknown and ignored; import reads \"key\", "
-                    "\"value\", \"ttl_ms\" and \"owner\"",
-                    name.bytes < NAME_BYTES_SHOWN ? (int)name.bytes : NAME_BYTES_SHOWN,
-                    (const char *)name.data);
-    warn(object, text.text);
-}
+/* ---- values --------------------------------------------------------------------------- */
 
 static bool has(const struct object *object, enum field field)
 {
     return object->values[field].bytes > 0;
 }
 
-static bool is_nonzero(const struct object *object, enum field field)
+static const char *name_of(enum field field)
 {
-    struct reader reader = reader_over(object->values[field], false);
-    (void)reader_take_u64(&reader, 0);
-    return has(object, field) && reader.has_failed;
-}
-
-static void warn_about_source(const struct object *object)
-{
-    if (object->source == CONSENS &&
-        (object->is_present[FIELD_MOD_REVISION] || object->is_present[FIELD_FLAGS])) {
-        warn(object, "this looks like an etcd or Consul object, but its base64 is "
-                     "not decoded; to decode it, import the whole export");
+    const struct field_name *name = NAMES;
+    while (name->field != field) {
+        name++;
     }
-    if (!object->fields->keeps_leases && is_nonzero(object, FIELD_LEASE)) {
-        warn(object, "etcd leases are not imported: their keys get no TTL");
-    }
-    if (has(object, FIELD_LEASE_ID) && !has(object, FIELD_LEASE)) {
-        warn(object, "\"lease_id\" is ignored without \"lease\": such keys get no lease");
-    }
-    if (object->source == ETCD && !has(object, FIELD_VALUE)) {
-        warn(object, "keys without a value get an empty one; an export made with "
-                     "--keys-only has no values at all");
-    }
-    if (object->source == CONSUL && is_nonzero(object, FIELD_FLAGS)) {
-        warn(object, "Consul's flags are not imported");
-    }
-}
-
-/* ---- fields --------------------------------------------------------------------------- */
-
-/* Returns FIELD_COUNT for an unknown field. */
-static size_t find_field(struct cs_view name)
-{
-    size_t field = 0;
-    while (field < FIELD_COUNT && !view_is_text(name, FIELDS[field].name)) {
-        field++;
-    }
-    return field;
-}
-
-/* Records the field values. Returns the stores whose format has all of the object's fields. */
-static uint32_t find_values(struct object *object)
-{
-    struct reader reader = reader_over(view_of_buffer(&object->file->packed), false);
-    uint32_t sources = CONSENS | ETCD | CONSUL;
-    for (uint32_t left = reader_take_map(&reader, UINT32_MAX); left > 0; left--) {
-        size_t field = find_field(reader_take_bytes(&reader, SIZE_MAX));
-        size_t from = reader.at;
-        sources &= field < FIELD_COUNT ? FIELDS[field].sources : 0;
-        bool is_null = reader_take_nil(&reader);
-        if (!is_null) {
-            reader_skip(&reader);
-        }
-        if (field < FIELDS_READ) {
-            object->is_present[field] = true;
-            object->values[field] = reader_since(&reader, is_null ? reader.at : from);
-        }
-    }
-    return sources;
-}
-
-static void warn_unknown_fields(const struct object *object)
-{
-    struct reader reader = reader_over(view_of_buffer(&object->file->packed), false);
-    for (uint32_t left = reader_take_map(&reader, UINT32_MAX); left > 0; left--) {
-        struct cs_view name = reader_take_bytes(&reader, SIZE_MAX);
-        size_t field = find_field(name);
-        if (field == FIELD_COUNT || (FIELDS[field].sources & object->source) == 0) {
-            warn_unknown_field(object, name);
-        }
-        reader_skip(&reader);
-    }
-}
-
-static enum source find_source(const struct object *object)
-{
-    enum import_place place = object->file->place;
-    if (place == IMPORT_ALONE) {
-        return CONSENS;
-    }
-    if (place == IMPORT_IN_ETCD_LIST || object->is_present[FIELD_MOD_REVISION]) {
-        return ETCD;
-    }
-    return object->is_present[FIELD_FLAGS] ? CONSUL : CONSENS;
+    return name->text;
 }
 
 /* A missing field reads as empty. */
@@ -195,7 +166,7 @@ static bool read_text(const struct object *object, enum field field, struct cs_v
     *out = reader_take_bytes(&reader, SIZE_MAX);
     return !has(object, field) || !reader.has_failed ||
            error_set(object->error, "\"%s\" is not a string: put it in quotes",
-                     FIELDS[field].name);
+                     name_of(field));
 }
 
 static bool read_base64(const struct object *object,
@@ -211,10 +182,11 @@ static bool read_base64(const struct object *object,
     bool is_valid = json_decode_base64(digits, decoded);
     *out = view_of_buffer(decoded);
     return is_valid ||
-           error_set(object->error, "\"%s\" is not base64%s", FIELDS[field].name,
-                     object->source == ETCD     ? ", which etcd exports use"
-                     : object->source == CONSUL ? ", which Consul exports use"
-                                                : "");
+           error_set(object->error, "\"%s\" is not base64%s", name_of(field),
+                     object->source == CONSENS
+                         ? ""
+                         : ", which the exports of etcd and Consul use. A script that "
+                           "decodes them must keep only \"key\" and \"value\"");
 }
 
 static bool read_key(const struct object *object, struct cs_view *out)
@@ -233,7 +205,7 @@ static bool read_key(const struct object *object, struct cs_view *out)
                : read_text(object, field, out);
 }
 
-/* etcd and Consul omit empty values. */
+/* etcd omits an empty value, and Consul's API gives null. */
 static bool read_value(const struct object *object, struct cs_view *out)
 {
     enum field field = has(object, FIELD_VALUE) ? FIELD_VALUE : FIELD_VALUE_BASE64;
@@ -255,6 +227,14 @@ static bool read_ttl(const struct object *object, uint64_t *out_ms)
                                     "milliseconds, like 30000 without quotes");
 }
 
+static bool read_owner(const struct object *object, struct cs_view *out)
+{
+    return read_text(object, FIELD_OWNER, out) &&
+           (out->bytes > 0 || !has(object, FIELD_OWNER) ||
+            error_set(object->error,
+                      "\"owner\" is empty; omit it for a key without one"));
+}
+
 /* Parses a lease ID, which is a signed 64-bit number, with or without quotes. */
 static bool parse_lease(struct cs_view packed, int64_t *out)
 {
@@ -273,9 +253,9 @@ static bool parse_lease(struct cs_view packed, int64_t *out)
 }
 
 /*
- * Reads the lease for --keep-leases. JSON tools may round the number "lease" to a double, so an
- * export repeats it as the string "lease_id". The string wins, unless the number differs by more
- * than rounding: then a script has replaced it.
+ * JSON tools may round the number "lease" to a double, so an export repeats it as the string
+ * "lease_id". The string wins, unless the number differs by more than rounding: then a script has
+ * replaced it.
  */
 static bool read_lease(const struct object *object, uint64_t *out)
 {
@@ -283,18 +263,56 @@ static bool read_lease(const struct object *object, uint64_t *out)
     int64_t exact = 0;
     int64_t number = 0;
     *out = 0;
-    if (!object->fields->keeps_leases || !has(object, FIELD_LEASE)) {
-        return true;
+    if (!has(object, FIELD_LEASE)) {
+        return !has(object, FIELD_LEASE_ID) ||
+               is_dropped(object, view_of_text("lease")) ||
+               error_set(object->error,
+                         "\"lease_id\" needs \"lease\". To store the key without its "
+                         "lease, so that it never expires, add --drop lease");
     }
     if (!parse_lease(object->values[field], &exact)) {
-        return error_set(object->error, "\"%s\" is not a whole number",
-                         FIELDS[field].name);
+        return error_set(object->error, "\"%s\" is not a whole number", name_of(field));
     }
     const bool is_replaced =
         parse_lease(object->values[FIELD_LEASE], &number) &&
         ((double)number < (double)exact || (double)number > (double)exact);
     *out = (uint64_t)(is_replaced ? number : exact);
-    return true;
+    return *out == 0 || object->fields->keeps_leases ||
+           error_set(object->error,
+                     "the key has a lease of etcd's API. If the lease exists in this "
+                     "cluster, add --keep-leases. Otherwise remove the key from the "
+                     "file, or add --drop lease to store it so that it never expires");
+}
+
+/* Compares doubles, because JSON tools round these numbers. */
+static bool is_near(uint64_t number, uint64_t exact)
+{
+    return (double)number <= (double)exact && (double)number >= (double)exact;
+}
+
+static bool read_flags(const struct object *object, bool *out_is_lock)
+{
+    struct reader reader = reader_over(object->values[FIELD_FLAGS], false);
+    const uint64_t flags = reader_take_u64(&reader, UINT64_MAX);
+    *out_is_lock = has(object, FIELD_SESSION) || is_near(flags, CONSUL_LOCK) ||
+                   is_near(flags, CONSUL_SEMAPHORE);
+    return *out_is_lock || !has(object, FIELD_FLAGS) ||
+           (flags == 0 && !reader.has_failed) ||
+           is_dropped(object, view_of_text("flags")) ||
+           error_set(object->error, "the key has flags of Consul, which consens cannot "
+                                    "store. If no program needs them, add --drop flags");
+}
+
+static bool check_unknown(const struct object *object)
+{
+    if (object->unknown.data == NULL) {
+        return true;
+    }
+    const struct shown_key name = console_show_key(object->unknown);
+    return error_set(object->error,
+                     "the field \"%s\" is unknown; import reads \"key\", \"value\", "
+                     "\"ttl_ms\" and \"owner\". Correct it, or add --drop '%s'",
+                     name.text, name.text);
 }
 
 bool import_fields_read(struct import_fields *fields,
@@ -302,21 +320,18 @@ bool import_fields_read(struct import_fields *fields,
                         struct import_key *out_key,
                         struct error *out_error)
 {
-    struct object object = {.fields = fields, .file = file, .error = out_error};
-    uint32_t sources = find_values(&object);
-    object.source = find_source(&object);
-    if (!read_key(&object, &out_key->key) || !read_value(&object, &out_key->value) ||
-        !read_text(&object, FIELD_OWNER, &out_key->owner) ||
-        !read_lease(&object, &out_key->lease) || !read_ttl(&object, &out_key->ttl_ms)) {
-        return false;
-    }
+    struct object object = {.fields = fields,
+                            .source = find_source(file),
+                            .error = out_error};
+    find_values(&object, file);
     struct reader revision = reader_over(object.values[FIELD_REVISION], false);
-    out_key->revision = reader_take_u64(&revision, UINT64_MAX);
-    warn_about_source(&object);
-    if ((sources & object.source) == 0) {
-        warn_unknown_fields(&object);
-    }
-    return true;
+    *out_key = (struct import_key){.revision = reader_take_u64(&revision, UINT64_MAX),
+                                   .line = file->line,
+                                   .is_from_etcd = object.source == ETCD};
+    return read_key(&object, &out_key->key) && read_value(&object, &out_key->value) &&
+           check_unknown(&object) && read_owner(&object, &out_key->owner) &&
+           read_lease(&object, &out_key->lease) && read_ttl(&object, &out_key->ttl_ms) &&
+           read_flags(&object, &out_key->is_lock);
 }
 
 void import_fields_fini(struct import_fields *fields)

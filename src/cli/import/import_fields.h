@@ -1,10 +1,9 @@
 /*
- * import_fields.h - extracts a key from a JSON object of `consens import`, and warns on stderr
- * about everything that is not imported.
+ * import_fields.h - extracts a key from a JSON object of `consens import`, and refuses an object
+ * that says more than the key would keep.
  *
- * An object in an array comes from Consul if it has "flags", and from etcd if it has
- * "mod_revision"; their base64 is decoded. Outside an array, strings are taken literally, because a
- * script may already have decoded them.
+ * An object comes from Consul if it has "flags" or "Flags", and from etcd if it is in "kvs" or has
+ * "mod_revision" or "create_revision". Their base64 is decoded.
  *
  * Thread: main only.
  */
@@ -13,8 +12,6 @@
 
 #include "cli/import/import_file.h"
 
-enum { IMPORT_WARNINGS_MAX = 32 };
-
 struct import_key {
     struct cs_view key;
     struct cs_view value;
@@ -22,14 +19,17 @@ struct import_key {
     uint64_t ttl_ms;      // 0: none
     uint64_t lease;       // likewise
     uint64_t revision;    // in an export of consens; else 0
+    uint64_t line;        // where the object begins
+    bool is_from_etcd;    // which omits empty values, and with --keys-only all
+    bool is_lock;         // of Consul
 };
 
 struct import_fields {    // zero at first
     struct cs_buffer key; // key and value, decoded from base64
     struct cs_buffer value;
-    uint64_t warned[IMPORT_WARNINGS_MAX]; // digests, to print each warning once
-    uint32_t warned_count;
-    bool keeps_leases; // the caller may set it
+    // The caller may set these two.
+    bool keeps_leases;
+    const struct cli_list *dropped; // names of fields that need not be kept
 };
 
 /* Reads the file's current object; views are valid until the next one. False: see out_error. */

@@ -21,6 +21,8 @@ struct scan { // of one object
     bool has_key;
     bool has_other; // a field that an etcd export's envelope lacks
     bool is_at_etcd_list;
+    bool has_more;  // "more" is true
+    bool has_count; // "count" is above 0
 };
 
 /* Returns the unconsumed byte at this offset, or NO_BYTE. */
@@ -61,17 +63,21 @@ static bool scan_string(struct input *input, struct scan *scan)
 }
 
 /* `first` is the first byte of the value of this field. */
-static void
-note_field(struct import_file *file, struct scan *scan, struct cs_view name, int first)
+static void note_field(const struct import_file *file,
+                       struct scan *scan,
+                       struct cs_view name,
+                       int first)
 {
     bool is_header = view_is_text(name, "\"header\"");
     bool is_more = view_is_text(name, "\"more\"");
+    bool is_count = view_is_text(name, "\"count\"");
     scan->has_header |= is_header;
     scan->has_key |= view_is_text(name, "\"key\"");
-    scan->has_other |= !is_header && !is_more && !view_is_text(name, "\"count\"");
+    scan->has_other |= !is_header && !is_more && !is_count;
     scan->is_at_etcd_list = file->place == IMPORT_ALONE && !scan->has_key &&
                             first == '[' && view_is_text(name, "\"kvs\"");
-    file->is_partial |= file->place == IMPORT_IN_ETCD_LIST && is_more && first == 't';
+    scan->has_more |= is_more && first == 't';
+    scan->has_count |= is_count && first != '0';
 }
 
 /* Advances to the end of the object, into etcd's "kvs" array, or to a syntax error. */
@@ -116,6 +122,7 @@ static bool leave_list(struct import_file *file, struct error *out_error)
     if (rest.depth > 0) {
         scan_object(file, &rest);
         input_take(file->input, rest.bytes);
+        file->is_partial |= rest.has_more;
     }
     file->place = IMPORT_ALONE;
     file->is_after_element = false;
@@ -134,6 +141,7 @@ static bool take_separator(struct import_file *file, int byte, struct error *out
         file->is_after_element = false;
     } else if (byte == '[' && !is_in_list) {
         file->place = IMPORT_IN_LIST;
+        file->arrays++;
     } else if (byte == ']' && is_in_list) {
         return leave_list(file, out_error);
     } else if (file->is_after_element) {
@@ -143,6 +151,13 @@ static bool take_separator(struct import_file *file, int byte, struct error *out
                                     "\"value\": \"v\"}, or an array of them");
     }
     return true;
+}
+
+static bool ends_with(struct cs_view text, const char *mark)
+{
+    const size_t bytes = strlen(mark);
+    return text.bytes >= bytes &&
+           memcmp(text.data + text.bytes - bytes, mark, bytes) == 0;
 }
 
 static bool parse(struct import_file *file, size_t bytes, struct error *out_error)
@@ -158,8 +173,25 @@ static bool parse(struct import_file *file, size_t bytes, struct error *out_erro
         file->line += line_index;
         return error_set(out_error, "%s", reason);
     }
+    file->objects++;
+    file->open_exports +=
+        ends_with(text, IMPORT_FIRST_MARK) - ends_with(text, IMPORT_LAST_MARK);
     input_take(file->input, bytes);
     file->is_after_element = file->place != IMPORT_ALONE;
+    return true;
+}
+
+/* Consumes the start of an export of etcd, or all of one without keys. False: it is neither. */
+static bool take_envelope(struct import_file *file, const struct scan *scan)
+{
+    bool is_empty = scan->depth == 0 && scan->has_header && !scan->has_other;
+    if (!scan->is_at_etcd_list && !is_empty) {
+        return false;
+    }
+    input_take(file->input, scan->bytes);
+    file->arrays++;
+    file->is_partial |= scan->has_more || (is_empty && scan->has_count);
+    file->place = scan->is_at_etcd_list ? IMPORT_IN_ETCD_LIST : file->place;
     return true;
 }
 
@@ -169,10 +201,13 @@ static enum import_found find(struct import_file *file, struct error *out_error)
     while (true) {
         int byte = skip_space(input);
         struct scan scan = {0};
-        file->line = input->line_ends + 1;
         if (byte == NO_BYTE && file->place == IMPORT_ALONE) {
+            file->on_line = 0;
+            file->line += file->line == 0;
             return IMPORT_END;
         }
+        file->on_line = file->line == input->line_ends + 1 ? file->on_line : 0;
+        file->line = input->line_ends + 1;
         if (byte != '{' || file->is_after_element) {
             if (!take_separator(file, byte, out_error)) {
                 return IMPORT_MALFORMED;
@@ -180,12 +215,10 @@ static enum import_found find(struct import_file *file, struct error *out_error)
             continue;
         }
         scan_object(file, &scan);
-        bool is_empty_export = scan.depth == 0 && scan.has_header && !scan.has_other;
-        if (!scan.is_at_etcd_list && !is_empty_export) {
+        if (!take_envelope(file, &scan)) {
+            file->on_line++;
             return parse(file, scan.bytes, out_error) ? IMPORT_OBJECT : IMPORT_MALFORMED;
         }
-        input_take(input, scan.bytes);
-        file->place = scan.is_at_etcd_list ? IMPORT_IN_ETCD_LIST : file->place;
     }
 }
 

@@ -14,15 +14,27 @@
 #include "base/error.h"
 #include "cli/remote/input.h"
 
+/*
+ * The ends of the first and the last line of an export with several keys, by which a cut shows.
+ * Every line remains a key, for other readers. A filter may remove the last line on purpose, so the
+ * marks count only in this spelling, whose space no JSON tool keeps.
+ */
+#define IMPORT_FIRST_MARK ", \"export\":\"first\"}"
+#define IMPORT_LAST_MARK  ", \"export\":\"last\"}"
+
 enum import_place { IMPORT_ALONE, IMPORT_IN_LIST, IMPORT_IN_ETCD_LIST };
 
 struct import_file { // initially zero, except for `input`
     struct input *input;
     enum import_place place; // of the last object
     bool is_after_element;   // a comma or ] must follow
-    bool is_partial;         // etcd truncated the export ("more": true)
+    bool is_partial;         // etcd has left keys out of its export
+    int64_t open_exports;    // first marks minus last marks
+    uint64_t objects;        // so far
+    uint64_t arrays;         // likewise; an export of etcd is one, also without keys
     struct cs_buffer packed; // the last object; the caller frees it
-    uint64_t line;           // where the object begins, or of the error
+    uint64_t line;    // where the object begins, or of the error; at the end, the last
+    uint64_t on_line; // the object's number among those of its line; 0: no object
 };
 
 enum import_found { IMPORT_OBJECT, IMPORT_END, IMPORT_MALFORMED, IMPORT_UNREADABLE };

@@ -1,6 +1,9 @@
 /*
  * list.c - `consens ls` prints names, rows or sizes; `consens export` prints everything that
  * `consens import` needs to recreate the keys.
+ *
+ * The output is spooled until the last page has arrived. So a slow reader cannot make the history
+ * lose the pages' revision, and a reader gets nothing from a command that fails.
  */
 #include "cli/keys/list.h"
 
@@ -11,25 +14,27 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/import/import_file.h"
 #include "cli/output.h"
 #include "cli/remote/at.h"
 #include "cli/remote/from.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
+#include "cli/spool.h"
 #include "cli/terminal/table.h"
 #include "cli/terminal/terminal.h"
-#include "client/request.h"
+#include "fs/files.h"
 #include "kv/store/list_page.h"
 #include "node/starting/backup.h"
 
 #include <string.h>
 #include <unistd.h>
 
-enum { HEADS_AT_ONCE = 250, WRITTEN_BYTES = 64 * 1024 };
-
 const struct cli_option cli_list_options[] = {
     {"long", NULL, CLI_FIELD(struct remote, shows_all), .letter = 'l',
      .help = "print each key with its TTL, revision and value"},
+    {"null", NULL, CLI_FIELD(struct remote, ends_with_zero), .letter = '0',
+     .help = "end each key with a zero byte, for xargs -0"},
     {"sizes", NULL, CLI_FIELD(struct remote, shows_sizes),
      .help = "print the bytes and the number of keys of each group.\n"
              "The default delimiter is /"},
@@ -50,16 +55,15 @@ struct list_output {
     const struct remote *remote;
     consens_client_t *client;
     struct key_range range;
-    struct cs_buffer out; // not written yet
-    FILE *file;           // NULL: stdout
+    struct spool spool;
+    FILE *file; // NULL: stdout
+    int code;   // of a printed error, or CLI_OK
     bool is_json;
     bool is_terminal;
+    bool is_marked; // the first and the last line get the marks of an export
     bool shows_progress;
-    bool shows_leases;
-    bool has_leases;
-    bool has_warned;
+    bool needs_leases;
     uint64_t keys;
-    uint64_t revision;      // of the first page
     struct cs_buffer group; // --sizes: the name of the present one
     uint64_t group_keys;
     uint64_t group_bytes;
@@ -71,12 +75,25 @@ struct list_output {
 /* Names are printed verbatim, except that control characters are masked on a terminal. */
 static void put_name(struct list_output *listing, struct cs_view name)
 {
-    size_t from = listing->out.bytes;
-    buffer_append(&listing->out, name.data, name.bytes);
-    if (listing->is_terminal || listing->remote->shows_sizes) {
-        escape_mask(listing->out.data + from, name.bytes);
+    struct cs_buffer *out = &listing->spool.tail;
+    const char end = listing->remote->ends_with_zero ? '\0' : '\n';
+    const char *advice = memchr(name.data, 0, name.bytes) != NULL
+                             ? "use --json or -l"
+                             : "use -0, as in \"consens ls -0 | xargs -0\", or --json";
+    buffer_append(out, name.data, name.bytes);
+    if (listing->is_terminal) {
+        escape_mask(out->data + out->bytes - name.bytes, name.bytes);
+    } else if (!console_check_name(listing->remote->command, name, end, advice)) {
+        listing->code = CLI_USAGE;
     }
-    buffer_append(&listing->out, "\n", 1);
+    buffer_append(out, &end, 1);
+}
+
+/* Replaces the closing brace of the last line. */
+static void put_mark(struct list_output *listing, const char *mark)
+{
+    listing->spool.tail.bytes -= strlen("}\n");
+    text_format(&listing->spool.tail, "%s\n", mark);
 }
 
 /*
@@ -85,7 +102,7 @@ static void put_name(struct list_output *listing, struct cs_view name)
  */
 static void put_long(struct list_output *listing, const struct response_item *item)
 {
-    struct cs_buffer *out = &listing->out;
+    struct cs_buffer *out = &listing->spool.tail;
     escape_append(out, item->key);
     if (item->is_prefix) {
         text_append(out, "\t-\t-");
@@ -108,20 +125,22 @@ static void put_long(struct list_output *listing, const struct response_item *it
 /* For --sizes: appends the totals of the current group, if there is one, and resets them. */
 static void end_group(struct list_output *listing)
 {
+    struct cs_buffer *out = &listing->spool.tail;
     if (listing->group_keys > 0 && listing->is_json) {
-        struct json json = json_open_line(&listing->out);
+        struct json json = json_open_line(out);
         json_put_bytes(&json, "name", view_of_buffer(&listing->group));
         json_put_u64(&json, "bytes", listing->group_bytes);
         json_put_u64(&json, "keys", listing->group_keys);
         json_close_line(&json);
     } else if (listing->group_keys > 0) {
         if (listing->is_terminal) {
-            text_append(&listing->out, terminal_bytes(listing->group_bytes).text);
+            text_append(out, terminal_bytes(listing->group_bytes).text);
         } else {
-            text_append_u64(&listing->out, listing->group_bytes);
+            text_append_u64(out, listing->group_bytes);
         }
-        text_format(&listing->out, "\t%llu\t", (unsigned long long)listing->group_keys);
-        put_name(listing, view_of_buffer(&listing->group));
+        text_format(out, "\t%llu\t", (unsigned long long)listing->group_keys);
+        escape_append(out, view_of_buffer(&listing->group));
+        text_append(out, "\n");
     }
     listing->group.bytes = listing->group_keys = listing->group_bytes = 0;
 }
@@ -148,91 +167,53 @@ static void add_to_group(struct list_output *listing, const struct response_item
     listing->group_bytes += item->key.bytes + item->value.bytes;
 }
 
+/* Prints and empties the spool. */
+static void write_out(struct list_output *listing)
+{
+    struct cs_view chunk;
+    uint64_t at = 0;
+    bool is_read = true;
+    console_clear_progress();
+    while ((is_read = spool_read(&listing->spool, &at, &chunk)) && chunk.bytes > 0) {
+        if (listing->table.heading != NULL) {
+            buffer_append(&listing->table.rows, chunk.data, chunk.bytes);
+            table_print(&listing->table);
+        } else {
+            (void)fwrite(chunk.data, 1, chunk.bytes,
+                         listing->file != NULL ? listing->file : stdout);
+        }
+    }
+    if (!is_read) {
+        log_message("consens %s: the temporary file cannot be read: %s",
+                    listing->remote->command, files_strerror(listing->spool.error).text);
+    }
+    listing->code = console_flush(is_read ? CLI_OK : CLI_IO_ERROR);
+    spool_fini(&listing->spool);
+}
+
 /* Formats or counts one key. Keys from a cluster and from a backup thus give the same output. */
 static void put_item(struct list_output *listing, const struct response_item *item)
 {
+    if (listing->is_marked && listing->keys == 1) {
+        put_mark(listing, IMPORT_FIRST_MARK);
+    }
+    if (!spool_settle(&listing->spool)) {
+        write_out(listing); // without room for the spool, the output goes on in parts
+    }
     listing->keys++;
     if (listing->remote->shows_sizes) {
         add_to_group(listing, item);
     } else if (listing->is_long) {
         put_long(listing, item);
     } else if (listing->is_json) {
-        listing->has_leases |= item->lease != 0;
-        response_json_put_exported(&listing->out, item);
-        buffer_append(&listing->out, "\n", 1);
+        response_json_put_exported(&listing->spool.tail, item);
+        text_append(&listing->spool.tail, "\n");
     } else {
         put_name(listing, item->key);
     }
-}
-
-static void write_out(struct list_output *listing)
-{
     if (listing->shows_progress) {
         console_show_progress(listing->keys, UINT64_MAX);
     }
-    if (listing->out.bytes > 0 && listing->table.heading != NULL) {
-        listing->table.rows = listing->out;
-        listing->out = (struct cs_buffer){0};
-        table_print(&listing->table);
-    }
-    if (listing->out.bytes > 0) {
-        (void)fwrite(listing->out.data, 1, listing->out.bytes,
-                     listing->file != NULL ? listing->file : stdout);
-    }
-    listing->out.bytes = 0;
-}
-
-static void check_revision(struct list_output *listing, const struct consens_answer *page)
-{
-    if (listing->keys == 0) {
-        listing->revision = page->revision;
-    } else if (page->revision != listing->revision && !listing->has_warned) {
-        listing->has_warned = true;
-        console_clear_progress();
-        log_message("consens %s: warning: the first %llu keys are from revision %llu, "
-                    "the rest from others: the node's history does not have that "
-                    "revision. Run the command again. If this recurs, raise "
-                    "server/limits/history, or upgrade a node that runs a release "
-                    "before 0.4.0",
-                    listing->remote->command, (unsigned long long)listing->keys,
-                    (unsigned long long)listing->revision);
-    }
-}
-
-/*
- * Exports up to HEADS_AT_ONCE keys of the page, and requests the lease of each: a node before
- * release 0.8.0 only says that some key of a page has one. Returns the exit code.
- */
-static int put_with_leases(struct list_output *listing,
-                           const struct consens_answer *page,
-                           uint32_t from)
-{
-    consens_future_t *futures[HEADS_AT_ONCE];
-    const struct consens_item *const *items = page->items + from;
-    uint32_t count = 0;
-    int code = CLI_OK;
-    for (; count < HEADS_AT_ONCE && from + count < page->item_count; count++) {
-        consens_request_t *head =
-            consens_request_head(items[count]->key, items[count]->key_bytes);
-        if (listing->remote->values[OPTION_REVISION] == NULL) {
-            request_set_option(head, OPTION_PREFER_REVISION,
-                               (struct option_value){.number = page->revision});
-        }
-        (void)remote_set_options(listing->remote, head);
-        futures[count] = remote_send(listing->client, head);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct consens_answer *head = consens_future_get(futures[i]);
-        struct response_item item = items_convert(items[i]);
-        item.lease = head->lease;
-        if (code == CLI_OK && (head->code == CONSENS_OK || item.is_prefix)) {
-            put_item(listing, &item);
-        } else if (code == CLI_OK && head->code != CONSENS_NOT_FOUND) {
-            code = remote_check(listing->remote, head);
-        }
-        consens_future_destroy(&futures[i]);
-    }
-    return code;
 }
 
 static int print_count(void *context, const struct consens_answer *page)
@@ -250,20 +231,18 @@ static int print_count(void *context, const struct consens_answer *page)
 static int print_page(void *context, const struct consens_answer *page)
 {
     struct list_output *listing = context;
-    bool lacks_leases = listing->shows_leases && page->lease != 0;
-    int code = CLI_OK;
-    check_revision(listing, page);
-    for (uint32_t i = 0; lacks_leases && i < page->item_count && code == CLI_OK;
-         i += HEADS_AT_ONCE) {
-        code = put_with_leases(listing, page, i);
+    if (listing->needs_leases && page->lease != 0) {
+        log_message("consens %s: a key has a lease of etcd's API, but a node before "
+                    "release 0.8.0 does not say which; upgrade the node",
+                    listing->remote->command);
+        return CLI_NOT_APPLIED;
     }
-    for (uint32_t i = 0; !lacks_leases && i < page->item_count; i++) {
+    for (uint32_t i = 0; i < page->item_count && listing->code == CLI_OK; i++) {
         struct response_item item = items_convert(page->items[i]);
         item.lease = page->items[i]->lease;
         put_item(listing, &item);
     }
-    write_out(listing);
-    return console_flush(code == CLI_OK ? CLI_CONTINUE : code);
+    return listing->code == CLI_OK ? CLI_CONTINUE : listing->code;
 }
 
 /* Visits one key of a loaded backup. False ends the walk, at the end of the range. */
@@ -276,10 +255,7 @@ static bool print_stored(void *context, const struct kv_item *item)
     struct response_item converted = response_item_of(item, true);
     converted.lease = item->lease;
     put_item(listing, &converted);
-    if (listing->out.bytes >= WRITTEN_BYTES) {
-        write_out(listing);
-    }
-    return true;
+    return listing->code == CLI_OK;
 }
 
 /*
@@ -332,6 +308,7 @@ print_keys(struct remote *remote, struct key_scan *scan, struct list_output *lis
     scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
     scan->context = listing;
     listing->remote = remote;
+    listing->needs_leases = scan->wants_leases;
     listing->range = (struct key_range){view_of_text(scan->prefix),
                                         view_of_text(remote->values[OPTION_END])};
     code = remote->backup != NULL ? print_backup(listing)
@@ -339,15 +316,18 @@ print_keys(struct remote *remote, struct key_scan *scan, struct list_output *lis
     if (listing->client != NULL) {
         code = key_scan_run(remote, listing->client, scan);
     }
-    if (code == CLI_OK) {
+    if (code == CLI_OK && listing->code == CLI_OK) {
         end_group(listing);
+        if (listing->is_marked && listing->keys > 1) {
+            put_mark(listing, IMPORT_LAST_MARK);
+        }
         write_out(listing);
     }
     console_clear_progress();
     consens_client_destroy(&listing->client);
-    buffer_fini(&listing->out);
+    spool_fini(&listing->spool);
     buffer_fini(&listing->group);
-    return code;
+    return code == CLI_OK ? listing->code : code;
 }
 
 static bool read_page_options(const struct remote *remote, uint64_t *out_limit)
@@ -386,7 +366,13 @@ static bool check_long(const struct remote *remote)
 int cli_run_list(struct remote *remote)
 {
     const bool is_long = remote->shows_all;
-    struct key_scan scan = {.wants_leases = is_long};
+    struct key_scan scan = {.wants_leases = is_long || remote->is_json};
+    if (remote->ends_with_zero &&
+        (scan.wants_leases || remote->shows_sizes || remote->flags[OPTION_COUNT_KEYS])) {
+        log_message("consens ls: -0 excludes -l, --json, --sizes and --count, whose "
+                    "output is safe with any key");
+        return CLI_USAGE;
+    }
     if (!read_page_options(remote, &scan.limit) || (is_long && !check_long(remote))) {
         return CLI_USAGE;
     }
@@ -404,7 +390,6 @@ int cli_run_list(struct remote *remote)
     }
     struct list_output listing = {.is_json = remote->is_json,
                                   .is_terminal = terminal_is(stdout),
-                                  .shows_leases = is_long,
                                   .is_long = is_long,
                                   .has_values = !scan.is_keys_only};
     if (is_long) {
@@ -421,10 +406,7 @@ int cli_run_list(struct remote *remote)
 int list_export(struct remote *remote, FILE *file)
 {
     struct key_scan scan = {.wants_leases = true};
-    struct list_output listing = {.file = file,
-                                  .is_json = true,
-                                  .shows_leases = true,
-                                  .shows_progress = true};
+    struct list_output listing = {.file = file, .is_json = true, .shows_progress = true};
     return print_keys(remote, &scan, &listing);
 }
 
@@ -437,15 +419,10 @@ int cli_run_export(struct remote *remote)
     }
     (void)output_make_private(STDOUT_FILENO); // as for a backup
     struct list_output listing = {.is_json = true,
-                                  .shows_leases = true,
+                                  .is_marked = true,
                                   .shows_progress =
                                       terminal_is(stderr) && !terminal_is(stdout)};
     int code = print_keys(remote, &scan, &listing);
-    if (listing.has_leases) {
-        log_message("consens export: warning: etcd leases are not exported, only their "
-                    "IDs, so their keys would never expire after an import without "
-                    "--keep-leases");
-    }
     if (code == CLI_OK && listing.shows_progress) {
         (void)fprintf(stderr, "%s\n", plural_of(listing.keys, "key").text);
     }

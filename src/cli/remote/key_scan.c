@@ -1,5 +1,6 @@
 #include "cli/remote/key_scan.h"
 
+#include "base/log.h"
 #include "cli/commands.h"
 #include "client/request.h"
 
@@ -39,12 +40,19 @@ int key_scan_run(const struct remote *remote,
     consens_request_t *request = request_list(remote, scan);
     uint64_t left = scan->limit > 0 ? scan->limit : UINT64_MAX;
     int code = request != NULL ? CLI_CONTINUE : CLI_USAGE;
+    bool is_first = true;
     while (code == CLI_CONTINUE) {
         consens_request_set_limit(request, left < PAGE_KEYS ? (uint32_t)left : PAGE_KEYS);
         consens_future_t *future = consens_send(client, request);
         remote_explain_wait(remote, future);
         const struct consens_answer *page = consens_future_get(future);
         code = remote_check(remote, page);
+        if (page->code == CONSENS_CHANGES_LOST && !is_first && !remote->is_json) {
+            log_message("consens %s: the history dropped the revision while its pages "
+                        "were read; try again, or raise server/limits/history",
+                        remote->command);
+        }
+        is_first = false;
         code = code == CLI_OK ? scan->visit(scan->context, page) : code;
         if (page->item_count < left && consens_request_next_page(request, page)) {
             left -= page->item_count;

@@ -1,6 +1,6 @@
 /*
- * key_scan.h - lists the keys with a prefix, page by page. The pages show one revision while the
- * history has it.
+ * key_scan.h - lists the keys with a prefix, page by page. The pages show one revision; the
+ * scan fails if the history loses it.
  *
  * Thread: main only.
  */

@@ -1,6 +1,5 @@
 // read.c - GET and HEAD of a key, or of all keys with a prefix (a path that ends in '/').
 #include "base/clock.h"
-#include "base/level.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/paths.h"
@@ -82,7 +81,7 @@ static bool count_items(struct exchange *exchange, struct request *request)
         last->bytes = 0;
         buffer_append(last, key.data, key.bytes);
         listing->after = view_of_buffer(last);
-        request->past.preferred = request->past.revision == 0 ? response.revision : 0;
+        request->past = (struct past){.revision = response.revision};
         request->wait_ms = 0;
         uint64_t now_ms = clock_now_ms();
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
@@ -113,19 +112,13 @@ static bool count_keys(struct exchange *exchange, struct request *request)
 static bool is_for_one_page(struct cs_view option)
 {
     return text_has_option(option, "after") || text_has_option(option, "after-hex") ||
-           text_has_option(option, "wait") ||
+           text_has_option(option, "wait") || text_has_option(option, "revision") ||
+           text_has_option(option, "min-revision") ||
            text_has_option(option, "prefer-revision") || text_has_option(option, "at");
 }
 
-// Behind a load balancer the next page may come from a node that rejects unknown options.
-static bool may_prefer_revision(const struct exchange *exchange)
-{
-    return exchange->options.request.past.revision == 0 &&
-           atomic_load(&exchange->shared->progress->level) >= LEVEL_RANGES;
-}
-
-// Links to the same request, continued after the last key. The path is rebuilt: the client's own
-// could terminate the link, or begin with two slashes and so name another host.
+// Links to the same request, continued after the last key at the same revision. The path is rebuilt:
+// the client's own could terminate the link, or begin with two slashes and so name another host.
 static void link_next_page(struct exchange *exchange, const struct response *page)
 {
     struct cs_buffer *next = &exchange->notes;
@@ -146,12 +139,11 @@ static void link_next_page(struct exchange *exchange, const struct response *pag
             text_append(next, "&");
         }
     }
-    bool has_time = exchange->options.request.past.at_s != 0; // it is resolved only once
-    if (has_time || may_prefer_revision(exchange)) {
-        text_append(next, has_time ? "revision=" : "prefer-revision=");
-        text_append_u64(next, page->revision);
-        text_append(next, "&");
+    if (exchange->options.request.consistency == REQUEST_LOCAL) {
+        // Behind a load balancer the next page may come from a node that lags.
+        text_format(next, "min-revision=%llu&", (unsigned long long)page->revision);
     }
+    text_format(next, "revision=%llu&", (unsigned long long)page->revision);
     text_append(next, "after=");
     paths_put_value(next, find_last_key(page->result.value));
     exchange->labels.next = view_of_buffer(next);
@@ -221,6 +213,7 @@ bool read_serve_list(struct exchange *exchange)
     }
     request.command.op.listing.keys_only =
         type == ACCEPT_TEXT || exchange->request->is_head;
+    request.wants_leases = !request.command.op.listing.keys_only; // an import needs them
     if (request.command.op.listing.counts) {
         return count_keys(exchange, &request);
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A watch whose token may read only its key, and an export between two pages, notice a new cluster.
+# A watch whose token may read only its key notices a new cluster. An export with a slow reader stays that of the old one.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
@@ -35,5 +35,4 @@ until_true 30 grep -q blue seen
 is 'the watch delivers the new value' 0 $?
 is 'the export has no key of the new cluster' 0 "$(grep -c blue <&7)"
 wait "$exporter"
-code=$?
-like '... and fails' '^4 .*new_cluster' "$code $(cat export.log)"
+is '... and succeeds' '0 ' "$? $(cat export.log)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `export` gets the leases with the pages, and asks for each key only on a node of an earlier release.
+# `export` gets the leases with the pages, and fails on a node of an earlier release, which does not name them.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -24,26 +24,12 @@ before=$(requests 0)
 at 0 export >new.json 2>err
 is 'all keys, with their leases' "0 2501 $wanted" "$? $(wc -l <new.json) $(leases new.json)"
 below 'requests' 20 $(($(requests 0) - before))
-before=$(requests 2)
-at 2 export >old.json 2>old.err
-is 'an earlier node gives the same' "0 " "$? $(cmp new.json old.json 2>&1; cmp err old.err 2>&1)"
-below '... for a request per key' $(($(requests 2) - before)) 1500
-is 'so does the earlier command' '' "$(consens=$earlier at 0 export 2>err | cmp <(sed 's/,"lease_id":"[0-9]*"//' new.json) - 2>&1)"
-is 'ls shows no lease' '' "$(at 0 ls --json | leases -)"
+at 2 export >old.json 2>err
+code=$?
+like 'an earlier node loses no lease' '^4 0 .*upgrade the node' "$code $(wc -c <old.json) $(cat err)"
+is '... and exports other keys' 1000 "$(at 2 export k/1 | wc -l)"
+is 'ls shows the leases too' "$wanted" "$(at 0 ls --json | leases -)"
 
-revision=$(at 0 get k/0000 --json | grep -oP '"store_revision": ?\K\d+')
+revision=$(at 0 ls --count --json | jq .revision)
 v3 lease/revoke '{"ID": 7}'
-for i in 0 2; do
-    is "node $i has the leases of a past revision" '' "$(at $i export --revision "$revision" 2>err | cmp new.json - 2>&1)"
-done
-
-# The first page is larger than a pipe, so the command waits there while its node dies.
-for pair in '2 0' '0 2'; do
-    read -r first second <<<"$pair"
-    at 1 export >wanted.json 2>err
-    "$consens" export --endpoints "$(printf 'tcp://127.0.0.1:%s,' $((ports[first] + 20000)) $((ports[second] + 20000)))" \
-        --timeout 30s 2>err | { read -r line && echo "$line" && kill -KILL "${pids[first]}" && cat; } >moved.json
-    is "an export moves from node $first to node $second" '' "$(cmp wanted.json moved.json 2>&1)$(grep -v 'only their IDs' err)"
-    kill_nine "$first"
-    [ "$first" != 2 ] || { consens=$earlier start 2 && until_true 30 all_ready; }
-done
+is 'the leases of a past revision' '' "$(at 0 export --revision "$revision" 2>err | cmp new.json - 2>&1)"

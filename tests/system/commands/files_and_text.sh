@@ -13,19 +13,18 @@ run() {
     code=$?
     err=$(cat "$work/err")
 }
-contents() { "$consens" export "$1" | sed 's/,"revision.*"version":[0-9]*//' | tr -d '"\n'; }
+contents() { "$consens" export "$1" | sed 's/,"revision.*"version":[0-9]*//; s/, "export":"[a-z]*"//' | tr -d '"\n'; }
 
 # ---- import
 run import <<'END'
 {"key":"a/1","value":"early","owner":"a/0"}
 {"key":"a/2","value":"early"}
-{"key":"a/0","value":"","ttl":30}
+{"key":"a/0","value":""}
 {"key":"a/1","value":"late"}
 {"key":"a/2","value":"late","owner":"a/0"}
 END
 is 'the later line wins, with or without an owner' \
     '0 {key:a/0,value:}{key:a/1,value:late}{key:a/2,value:late,owner:a/0}' "$code $(contents a/)"
-like 'an unknown field is named' 'line 3 of stdin: the field "ttl" is unknown' "$err"
 
 before=$(contents a/)
 curl -sS -m 30 "$(url 0)/a/" -H 'Accept: application/json' >"$work/list"
@@ -78,14 +77,14 @@ next_of() {
     local link
     link=$(curl -sS -m 30 -o /dev/null -D - --request-target "$1" "$(url 0)" |
         sed -n 's/^Link: <\(.*\)>; rel="next"\r$/\1/p')
-    echo "${link/prefer-revision=+([0-9])/prefer-revision=N} $(curl -sS -m 30 "$(url 0)$link")"
+    echo "${link/revision=+([0-9])/revision=N} $(curl -sS -m 30 "$(url 0)$link")"
 }
 for key in 'l>;"/<1' 'l>;"/<2' /host/a1 /host/a2; do "$consens" put "$key" v --quiet; done
 is 'a path or an option cannot end the link' \
-    '/l%3E%3B%22/?prefix=%3C&limit=1&prefer-revision=N&after=l%3E%3B%22/%3C1 /l%3E%3B%22/%3C2' \
+    '/l%3E%3B%22/?prefix=%3C&limit=1&revision=N&after=l%3E%3B%22/%3C1 /l%3E%3B%22/%3C2' \
     "$(next_of '/l>;"/?prefix=<&limit=1')"
 is '... or name another host' \
-    '/?prefix=/host/a&limit=1&prefer-revision=N&after=/host/a1 /-/kv/%2Fhost%2Fa2' \
+    '/?prefix=/host/a&limit=1&revision=N&after=/host/a1 /-/kv/%2Fhost%2Fa2' \
     "$(next_of '/%2Fhost/?prefix=a&limit=1')"
 
 # ---- terminals

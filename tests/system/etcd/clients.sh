@@ -47,11 +47,11 @@ like 'a lease and its keys' 'TTL\(60s\).*keys\(\[app/c\]\)' "$(ctl lease timetol
 like 'its renewal' 'keepalived with TTL\(60\)' "$(ctl lease keep-alive --once "$lease")"
 like 'a native touch cannot renew it' 'Renew the lease through that API' "$(curl -sS -XPOST "$(url 0)/app/c?touch")"
 exported() { "$consens" export "$@" --endpoints "tcp://127.0.0.1:$((ports[0] + 20000))" 2>&1; }
-like 'export warns of the lease' 'leases are not exported' "$(exported app/)"
+like 'export names the lease' '"lease_id":' "$(exported app/)"
 is 'but not for other keys' 1 "$(exported app/b | wc -l)"
 leased=$(ctl get app/c -w json | jq .header.revision)
 ctl lease revoke "$lease" >/dev/null
-like 'export also warns of a past lease' 'leases are not exported' "$(exported app/ --revision "$leased")"
+like 'export also names a past lease' '"lease_id":' "$(exported app/ --revision "$leased")"
 until_true 10 has_lines watched 12
 is 'watch' 'PUT app/b 2 PUT app/b 3 PUT app/c 4 DELETE app/c ' "$(paste -sd ' ' watched)"
 

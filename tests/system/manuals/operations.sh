@@ -295,8 +295,8 @@ on 1 "consens undo $deletion app/ --yes" &>out
 repair "export and import bring them back" '\Aconsens export' '.*2 keys'
 like "the largest prefixes are listed" ' app/$' "$(on 1 "$(block '--sizes')" | tr '\t' ' ')"
 
-# ---- Migrate from Consul. The export has a folder, and a key with flags.
-echo '[{"key":"old/","flags":0,"value":""},{"key":"old/k","flags":42,"value":"dg=="}]' >m1/root/exported
+# ---- Migrate from Consul. The export has a folder, and a lock.
+echo '[{"key":"old/","flags":0,"value":""},{"key":"old/k","flags":0,"value":"dg=="},{"key":"old/.lock","flags":3304740253564472344}]' >m1/root/exported
 is "Consul's export is imported" '2 keys v' \
     "$(on 1 "consul() { cat exported; }; $(block 'consul kv')" 2>>node-1.log) $(get_until 2 old/k)"
 

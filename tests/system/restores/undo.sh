@@ -57,7 +57,7 @@ undo 'history, through jq' 'export .*--revision' 'import .*leases$' filter
 follow '^consens export .*--from' 2>out
 is 'the backup gives the same file' '' "$(cmp past.json deleted.json 2>&1)"
 is 'a second import writes only the key that loses its lease' '{"code":"ok","keys":1,"kept":'$((keys - 1))'}' \
-    "$(consens import deleted.json --if-absent --json 2>out)"
+    "$(consens import deleted.json --if-absent --drop lease --json 2>out)"
 like 'a stale fencing token is not taken for existing keys' 'precondition_failed","keys":0,"kept":1' \
     "$(printf '{"key":"%s","value":""}' apps none | consens import --if-absent --fence apps=1 --json)"
 head -c 100000 keys.snapshot >cut.snapshot
