@@ -563,7 +563,12 @@ static int make_samples(void **state)
     save();
     write_level_6();
     save();
-    print_numbers(RELEASED_STATUSES, CS_STATUS_COUNT, RELEASED_CAUSES, CAUSES);
+    enum { LEVEL_6_STATUSES = 36, LEVEL_6_CAUSES = 33 };
+    print_numbers(RELEASED_STATUSES, LEVEL_6_STATUSES, RELEASED_CAUSES, LEVEL_6_CAUSES);
+    raise_level(LEVEL_ERASE);
+    APPLY("erase", CS_OK, .op = {.number = OP_ERASE, .key = TEXT("plain")},
+          .generation = GENERATION_ANY);
+    print_numbers(LEVEL_6_STATUSES, CS_STATUS_COUNT, LEVEL_6_CAUSES, CAUSES);
     kv_destroy(&samples.kv);
     return 0;
 }

@@ -34,6 +34,7 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_TOKEN_RM] = ADMIN,
     [OP_TOKENS] = ADMIN,
     [OP_COMPACT] = ADMIN,
+    [OP_ERASE] = ADMIN,
     [OP_AUTH_CHANGE] = ADMIN,
     [OP_AUTH_READ] = ADMIN,
     [OP_CALLERS] = ADMIN,

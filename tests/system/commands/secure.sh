@@ -107,6 +107,7 @@ gives 6 forbidden with web consens put shared/x 1
 gives 6 '"code":"forbidden"' with web consens get other --json
 gives 6 forbidden with web consens ls
 gives 6 forbidden with web consens watch other/
+gives 6 forbidden with web consens erase web/k
 gives 6 forbidden with web consens lock other -- echo never
 gives 6 forbidden with web consens import <<<'{"key":"other","value":"1"}'
 gives 6 forbidden with web consens status
