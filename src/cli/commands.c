@@ -140,16 +140,17 @@ static const struct cli_command COMMANDS[] = {
      .usage = "usage: consens sync PREFIX DIR [OPTIONS] [-- RELOAD [ARGUMENT...]]\n",
      .notes =
       "Each key becomes a file: with the prefix app/, app/tls/key.pem is\n"
-      "DIR/tls/key.pem. DIR must be missing or empty at first. It becomes a symbolic\n"
-      "link, which is switched atomically to each new revision. RELOAD runs after\n"
-      "each change of the files, until it has succeeded. Failures are reported and\n"
-      "retried, and DIR keeps its files meanwhile. DIR also keeps its owner, group,\n"
-      "mode and ACLs.\n"
+      "DIR/tls/key.pem. DIR must be missing or empty at first. Its names are links\n"
+      "through DIR/..data, which is switched atomically to each new revision. Files\n"
+      "that others add stay, and so does a local edit until its key changes. RELOAD\n"
+      "runs once for each change of the keys, and again if it fails. DIR keeps its\n"
+      "files while the prefix is empty or unreadable, or a key cannot be a file.\n"
       "\n"
       "Exit codes: 73 DIR has other files or is in use. With --once also: that of\n"
-      "RELOAD or the check; 3 keys were skipped; 4 no node responded; 6 access denied;\n"
-      "74 the files cannot be written.\n",
+      "RELOAD or the check; 1 the prefix has no keys; 3 a key cannot be a file; 4 no\n"
+      "node responded; 6 access denied; 74 the files cannot be written.\n",
      .options = cli_sync_options,
+     .takes = TAKES_SCOPE,
      .takes_job = true,
      .has_no_output = true,
      .key_argument = 1,
@@ -160,13 +161,14 @@ static const struct cli_command COMMANDS[] = {
      .usage = "usage: consens env PREFIX [OPTIONS] -- PROGRAM [ARGUMENT...]\n",
      .notes =
       "Each key becomes a variable, with _ for each of / - and . in its name: with\n"
-      "the prefix app/, app/DB/HOST is DB_HOST. Values are passed unchanged. Keys that\n"
-      "cannot be variables are named on stderr and skipped. PROGRAM starts once the\n"
-      "prefix has been read, and signals are forwarded to it.\n"
+      "the prefix app/, app/DB/HOST is DB_HOST. Values are passed unchanged. PROGRAM\n"
+      "starts once the prefix has keys, and signals are forwarded to it.\n"
       "\n"
-      "Exit codes: that of PROGRAM; 126, 127 it cannot be run. With --wait also: 4 no\n"
-      "node responded; 6 access denied.\n",
+      "Exit codes: that of PROGRAM; 3 a key cannot be a variable; 126, 127 PROGRAM\n"
+      "cannot be run. With --wait also: 1 the prefix has no keys; 4 no node responded;\n"
+      "6 access denied.\n",
      .options = cli_env_options,
+     .takes = TAKES_SCOPE,
      .takes_job = true,
      .has_no_output = true,
      .key_argument = 1,

@@ -1,4 +1,6 @@
 /* Keys become files inside the directory, or variables; `sync` deletes only its own files. */
+#include "base/clock.h"
+#include "base/text.h"
 #include "cli/deliver/target_dir.h"
 #include "cli/deliver/variables.h"
 
@@ -9,6 +11,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/inotify.h>
 #include <unistd.h>
 
 // The tests have one thread, and look at files as a user does.
@@ -67,6 +70,18 @@ static void add(const char *name, const char *value)
     add_bytes(view_of_text(name), view_of_text(value), 5);
 }
 
+/* Replaces the keys by "NAME=VALUE NAME=VALUE ...", which must be sorted. */
+static void set_keys(const char *text)
+{
+    struct cs_view rest = view_of_text(text);
+    struct cs_view value;
+    struct cs_view name;
+    key_set_fini(&copy);
+    while (text_take_part(&rest, ' ', &value) && text_take_part(&value, '=', &name)) {
+        add_bytes(name, value, 5);
+    }
+}
+
 static struct cs_view letters(size_t bytes)
 {
     static char text[VARIABLE_BYTES_MAX];
@@ -93,9 +108,20 @@ static bool update(void)
     return is_changed;
 }
 
+static bool deliver(const char *keys)
+{
+    set_keys(keys);
+    return update();
+}
+
+static void assert_files(const char *expected)
+{
+    assert_prints("cd up/d && grep -Rs '' * | sort | xargs", expected);
+}
+
 static void expire_versions(void)
 {
-    run("touch -d '2 minutes ago' up/.d.consens/*.manifest");
+    run("touch -d '1 minute ago' up/d/..v*");
     assert_false(update());
 }
 
@@ -105,6 +131,7 @@ static void bad_keys_are_skipped_and_the_others_delivered(void **state)
     add("", "");
     add("..", "1");
     add("../../../../out", "1");
+    add("..data", "1");
     add("./b", "1");
     add("/tmp/out", "1");
     add("a", "beside a/b");
@@ -119,9 +146,9 @@ static void bad_keys_are_skipped_and_the_others_delivered(void **state)
     add_bytes(view_of("n\0l", 3), view_of_text("1"), 1);
     add_bytes(letters(TREE_NAME_BYTES_MAX + 1), view_of_text("1"), 1);
     assert_true(update());
-    assert_int_equal(skipped.count, 11);
-    assert_prints("ls -A; cd up/d; find . | sort | xargs; cat a.conf a/b c",
-                  "up\n. ./a ./a.conf ./a/b ./c ./empty\n123");
+    assert_int_equal(skipped.count, 12);
+    assert_prints("ls -A; cd up/d; find -L * | sort | xargs; cat a.conf a/b c",
+                  "up\na a.conf a/b c empty\n123");
     assert_false(update());
 }
 
@@ -137,35 +164,149 @@ static void the_longest_and_deepest_paths_are_written_and_removed(void **state)
     key_set_fini(&copy);
     assert_true(update());
     expire_versions();
-    assert_prints("ls up/.d.consens up/d/ | xargs",
-                  "up/.d.consens: lock v2 v2.manifest v2.origin up/d/:\n");
+    assert_prints("ls -A up/d up/d/..sync up/d/..data/ | xargs",
+                  "up/d: ..data ..sync ..v2 up/d/..data/: up/d/..sync: ..v2 lock mode\n");
 }
 
-static void local_changes_are_undone_but_not_destroyed(void **state)
+static void the_directory_stays_and_its_names_lead_through_one_link(void **state)
 {
     (void)state;
-    add("edited", "1");
-    add("plain", "2");
-    add("sub/linked", "3");
-    assert_true(update());
-    run("mv up/d/sub outside && ln -s \"$PWD/outside\" up/d/sub && mkfifo up/d/pipe && "
-        "printf 9 >up/d/edited");
-    assert_true(update());
-    run("printf 8 >up/d/added");
+    assert_true(deliver("a=1 gone=1 s/b=1"));
+    run("stat -c %i up/d >inode");
+    assert_true(deliver("a/x=2 s=2"));
+    run("stat -c %i up/d | cmp - inode");
+    assert_prints("cd up/d && readlink ..data * | xargs; ls -A ..",
+                  "..v2 ..data/a ..data/s\nd\n");
+    assert_files("a/x:2 s:2\n");
+}
+
+/* The union of the events since the last call. */
+static uint32_t take_events(int watcher)
+{
+    _Alignas(struct inotify_event) char bytes[4096];
+    uint32_t mask = 0;
+    ssize_t count = 0;
+    while ((count = read(watcher, bytes, sizeof bytes)) > 0) {
+        for (ssize_t at = 0; at < count;) {
+            const struct inotify_event *event = (const void *)(bytes + at);
+            mask |= event->mask;
+            at += (ssize_t)(sizeof *event + event->len);
+        }
+    }
+    return mask;
+}
+
+static int watch(const char *path)
+{
+    const uint32_t reads = IN_ACCESS | IN_OPEN | IN_CLOSE_NOWRITE;
+    int watcher = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    assert_true(inotify_add_watch(watcher, path, IN_ALL_EVENTS & ~reads) >= 0);
+    return watcher;
+}
+
+static void watchers_hear_of_a_change_at_once(void **state)
+{
+    (void)state;
+    assert_true(deliver("a=1 b=1 s/c=1"));
+    const int all[] = {watch("up/d"), watch("up/d/a"), watch("up/d/s"),
+                       watch("up/d/s/c")};
     assert_false(update());
+    assert_int_equal(take_events(all[0]), 0);
+    assert_true(deliver("a=1 b=2 s/c=1")); // two versions share the watched files
+    assert_int_equal(take_events(all[0]) & IN_MOVED_TO, IN_MOVED_TO);
+    assert_int_equal(take_events(all[1]) & IN_DELETE_SELF, 0);
+    (void)take_events(all[2]);
+    assert_true(deliver("a=1 b=2 s/added=1 s/c=1"));
+    assert_int_not_equal(take_events(all[2]), 0);
+    assert_true(deliver("a=2 b=2"));
+    assert_int_equal(take_events(all[1]) & IN_DELETE_SELF, IN_DELETE_SELF);
+    assert_int_equal(take_events(all[3]) & IN_DELETE_SELF, IN_DELETE_SELF);
+    assert_prints("cd up/d && cat ..v?/a ..v?/s/c", "1112111");
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        (void)close(all[i]);
+    }
+}
+
+static void what_others_add_stays_without_a_reload(void **state)
+{
+    (void)state;
+    assert_true(deliver("a=1 s/b=1 t/c=1"));
+    run("cd up/d && mkdir dir s/dir && for f in a.db dir/x s/b.db s/dir/y t/c.db; do echo 7 >$f; done && ln -s b s/hash");
+    assert_false(update());
+    assert_true(deliver("a=2 s/b=2"));
+    assert_true(deliver("a=3 s/b=2"));
     expire_versions();
-    assert_prints("cd up/d && find . | sort | xargs && cat edited plain sub/linked",
-                  ". ./edited ./plain ./sub ./sub/linked\n123");
-    assert_prints(
-        "cat outside/linked; cd up/.d.consens; cat v1/edited v2/added; ls v1 v2 "
-        "| xargs",
-        "398v1: edited pipe sub v2: added\n");
+    assert_files("a.db:7 a:3 dir/x:7 s/b.db:7 s/b:2 s/dir/y:7 s/hash:2 t/c.db:7\n");
+    assert_true(deliver("a=3 t/c=2"));
+    expire_versions();
+    assert_files("a.db:7 a:3 dir/x:7 s/b.db:7 s/dir/y:7 t/c.db:7 t/c:2\n");
+}
+
+static void a_key_never_takes_a_name_that_others_have_made(void **state)
+{
+    static const char *const KEYS[] = {"a=2 mine=2 s/b=1", "a=2 mine/x=2 s/b=1",
+                                       "a=2 s/b=1 s/mine=2", "a=2 s=2"};
+    bool is_changed = false;
+    (void)state;
+    assert_true(deliver("a=1 s/b=1"));
+    run("echo 7 >up/d/mine && echo 7 >up/d/s/mine");
+    for (size_t i = 0; i < sizeof KEYS / sizeof KEYS[0]; i++) {
+        set_keys(KEYS[i]);
+        assert_false(try_update(&is_changed));
+        assert_true(dir.is_refused);
+        assert_non_null(strstr(error.text, "mine\""));
+        assert_files("a:1 mine:7 s/b:1 s/mine:7\n");
+    }
+    run("rm up/d/s/mine");
+    assert_true(update());
+    assert_files("a:2 mine:7 s:2\n");
+}
+
+static void a_local_edit_stays_until_its_key_changes(void **state)
+{
+    (void)state;
+    assert_true(deliver("a=1 b=1 gone=1 other=1 s/c=1 s/d=1"));
+    run("cd up/d && sed -i s/1/9/ a gone s/c && echo 9 >b && echo 9 >s/d");
+    assert_false(update());
+    assert_int_equal(dir.edit_count, 5);
+    dir.file_mode = 0640;
+    assert_true(deliver("a=1 b=1 gone=1 other=2 s/c=1 s/d=1"));
+    expire_versions();
+    assert_files("a:9 b:9 gone:9 other:2 s/c:9 s/d:9\n");
+    assert_true(deliver("a=2 b=2 other=2 s/c=2 s/d=2"));
+    assert_files("a:2 b:2 other:2 s/c:2 s/d:2\n");
+}
+
+static void a_deleted_file_returns_unedited_without_a_reload(void **state)
+{
+    (void)state;
+    assert_true(deliver("a=1 s/b=1 t/c=1"));
+    run("cd up/d && echo 9 >a && rm a s/b t");
+    assert_false(update());
+    assert_files("a:1 s/b:1 t/c:1\n");
+    run("rm -r up/d/..v*");
+    assert_false(update());
+    assert_files("a:1 s/b:1 t/c:1\n");
+}
+
+static void no_link_leads_a_write_out_of_the_directory(void **state)
+{
+    bool is_changed = false;
+    (void)state;
+    assert_true(deliver("s/t/a=1"));
+    run("mv up/d/s/t outside && ln -s \"$PWD/outside\" up/d/s/t");
+    set_keys("s/t/a=2");
+    assert_false(try_update(&is_changed));
+    assert_true(deliver("b=2"));
+    expire_versions();
+    assert_prints("grep -r '' outside", "outside/a:1\n");
 }
 
 static void only_a_missing_or_empty_directory_is_taken(void **state)
 {
     static const char *const FOREIGN[] = {"mkdir up/d && touch up/d/.x", "touch up/d",
-                                          "ln -s . up/d", "ln -s . up/.d.consens"};
+                                          "ln -s . up/d",
+                                          "mkdir up/d && ln -s . up/d/..sync"};
     bool is_changed = false;
     (void)state;
     for (size_t i = 0; i < sizeof FOREIGN / sizeof FOREIGN[0]; i++) {
@@ -174,9 +315,9 @@ static void only_a_missing_or_empty_directory_is_taken(void **state)
         assert_false(try_update(&is_changed));
         assert_true(dir.is_refused);
     }
-    run("rm -r up && mkdir -p up/d");
+    run("rm -r up && mkdir -p up/d/lost+found");
     assert_true(update());
-    run("rm up/d && echo mine >up/d");
+    run("rm -r up/d && echo mine >up/d");
     assert_false(try_update(&is_changed));
     assert_prints("cat up/d", "mine\n");
     run("rm -r up");
@@ -186,77 +327,60 @@ static void only_a_missing_or_empty_directory_is_taken(void **state)
 static void a_replaced_version_stays_for_its_readers(void **state)
 {
     (void)state;
-    add("a", "1");
-    assert_true(update());
-    run("touch -d '2 minutes ago' up/.d.consens/v1.manifest");
-    add("b", "2");
-    assert_true(update());
-    FILE *reader = popen("flock -s up/.d.consens/v1 sh -c 'touch held; cat'", "w");
+    assert_true(deliver("a=1"));
+    run("touch -d '1 minute ago' up/d/..v1");
+    assert_true(deliver("a=2"));
+    FILE *reader = popen("flock -s up/d/..v1 sh -c 'touch held; cat'", "w");
     assert_non_null(reader);
     run("timeout 20 sh -c 'until [ -e held ]; do sleep 0.01; done'");
     expire_versions();
-    assert_prints("ls up/.d.consens/v1", "a\n");
+    assert_prints("cat up/d/..v1/a", "1");
     assert_int_equal(pclose(reader), 0);
     expire_versions();
-    run("test ! -e up/.d.consens/v1");
+    run("test ! -e up/d/..v1");
+}
+
+static void a_large_tree_has_few_versions_and_longer_pauses(void **state)
+{
+    (void)state;
+    for (int round = 0; round < TARGET_DIR_OLD_MIN + 3; round++) {
+        uint64_t began_ms = clock_now_ms();
+        char name[16];
+        (void)snprintf(name, sizeof name, "a=%d", round);
+        set_keys(name);
+        for (int i = 10; i < 40; i++) {
+            (void)snprintf(name, sizeof name, "big%d", i);
+            add_bytes(view_of_text(name), letters(VARIABLE_BYTES_MAX), 5);
+        }
+        assert_true(update());
+        assert_true(dir.next_ms >= began_ms + TARGET_DIR_KEEP_MS / TARGET_DIR_OLD_MIN);
+    }
+    run("test ! -e up/d/..v2 && test -e up/d/..v6");
 }
 
 static void modes_follow_the_option_without_a_reload(void **state)
 {
-    static const char SHOW[] = "stat -Lc %a up/.d.consens up/d up/d/s up/d/s/a | xargs";
+    static const char SHOW[] = "cd up/d && stat -Lc %a . ..v* s s/a | xargs";
     (void)state;
-    add("s/a", "1");
-    assert_true(update());
-    run("chmod 644 up/d/s/a");
+    assert_true(deliver("s/a=1"));
+    assert_prints(SHOW, "700 700 700 600\n");
+    dir.file_mode = 0664;
     assert_false(update());
-    assert_prints(SHOW, "755 700 700 600\n");
-    dir.file_mode = 0660;
+    assert_prints(SHOW, "755 755 755 664\n");
+    run("chmod 751 up/d");
+    dir.file_mode = 0600;
     assert_false(update());
-    assert_prints(SHOW, "755 750 750 660\n");
+    assert_prints(SHOW, "751 700 700 600\n"); // no old version stays readable
 }
 
 static void a_directory_keeps_the_mode_that_it_was_given(void **state)
 {
     (void)state;
+    run("mkdir up && mkdir -m 1700 up/d");
+    assert_true(deliver("a=1"));
     dir.file_mode = 0644;
-    run("mkdir up && mkdir -m 1750 up/d");
-    add("a", "1");
-    assert_true(update());
-    add("b", "2");
-    assert_true(update());
-    assert_prints("stat -Lc %a up/d", "1750\n");
-    run("rm up/d");
-    assert_true(update());
-    assert_prints("stat -Lc %a up/d", "1750\n");
-}
-
-static void a_chmod_stays_and_reaches_the_old_versions(void **state)
-{
-    (void)state;
-    dir.file_mode = 0644;
-    add("a", "1");
-    assert_true(update());
-    add("b", "2");
-    assert_true(update());
-    run("chmod 700 up/d");
-    assert_false(update());
-    assert_false(update());
-    assert_prints("stat -c %a up/.d.consens/v? | xargs", "700 700 700\n");
-}
-
-static void a_version_without_an_origin_follows_the_option_or_a_chmod(void **state)
-{
-    (void)state;
-    add("a", "1");
-    assert_true(update());
-    run("rm up/.d.consens/*.origin");
-    dir.file_mode = 0644;
-    assert_false(update());
-    assert_prints("stat -Lc %a up/d", "755\n");
-    run("rm up/.d.consens/*.origin && chmod 750 up/d");
-    add("b", "2");
-    assert_true(update());
-    assert_prints("stat -Lc %a up/d", "750\n");
+    assert_true(deliver("a=2"));
+    assert_prints("stat -c %a up/d", "1700\n");
 }
 
 static void assert_variables(const struct variable_rules *rules, const char *expected)
@@ -305,13 +429,18 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(bad_keys_are_skipped_and_the_others_delivered),
         TEST(the_longest_and_deepest_paths_are_written_and_removed),
-        TEST(local_changes_are_undone_but_not_destroyed),
+        TEST(the_directory_stays_and_its_names_lead_through_one_link),
+        TEST(watchers_hear_of_a_change_at_once),
+        TEST(what_others_add_stays_without_a_reload),
+        TEST(a_key_never_takes_a_name_that_others_have_made),
+        TEST(a_local_edit_stays_until_its_key_changes),
+        TEST(a_deleted_file_returns_unedited_without_a_reload),
+        TEST(no_link_leads_a_write_out_of_the_directory),
         TEST(only_a_missing_or_empty_directory_is_taken),
         TEST(a_replaced_version_stays_for_its_readers),
+        TEST(a_large_tree_has_few_versions_and_longer_pauses),
         TEST(modes_follow_the_option_without_a_reload),
         TEST(a_directory_keeps_the_mode_that_it_was_given),
-        TEST(a_chmod_stays_and_reaches_the_old_versions),
-        TEST(a_version_without_an_origin_follows_the_option_or_a_chmod),
         TEST(keys_that_cannot_be_variables_are_skipped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

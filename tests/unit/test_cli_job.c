@@ -91,6 +91,24 @@ static void daemons_stay_after_a_normal_exit(void **state)
     assert_int_equal(kill(await_worker(), SIGKILL), 0);
 }
 
+static void credentials_can_be_hidden_from_the_command(void **state)
+{
+    (void)state;
+    char *const words[] = {(char[]){"sh"}, (char[]){"-c"},
+                           (char[]){"exit ${CONSENS_PASSWORD-0}"}, NULL};
+    assert_int_equal(setenv("CONSENS_PASSWORD", "7", 1),
+                     0); // NOLINT(concurrency-mt-unsafe)
+    for (int hides = 0; hides <= 1; hides++) {
+        struct child child = {.command = "env",
+                              .argv = words,
+                              .input = -1,
+                              .hides_credentials = hides};
+        assert_true(job_start(&job, &child));
+        await_end();
+        assert_int_equal(job.code, hides ? 0 : 7);
+    }
+}
+
 static void nothing_stays_after_a_signal_even_if_the_command_exits(void **state)
 {
     (void)state;
@@ -185,6 +203,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(daemons_stay_after_a_normal_exit),
         TEST(nothing_stays_after_a_signal_even_if_the_command_exits),
+        TEST(credentials_can_be_hidden_from_the_command),
         TEST(timer_and_real_time_signals_reach_the_command),
         TEST(nothing_stays_of_a_command_that_is_killed),
         TEST(sigkill_follows_the_grace),

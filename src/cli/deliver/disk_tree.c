@@ -1,34 +1,32 @@
-/*
- * disk_tree.c - writes, inspects and removes one version of the directory of `consens sync`. A
- * version is built in a private directory, the stage, so that no reader sees it unfinished. Its
- * predecessor, the base, supplies unchanged files and may be the model for its permissions.
- */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syncfs
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): scandirat
 
 #include "cli/deliver/disk_tree.h"
 
-#include "cli/deliver/permissions.h"
 #include "cli/output.h"
 
 #include <consens/client.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <sys/stat.h>
+#include <poll.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-#define STAGE "new"
-#define HEIR  ".consens-new"
-
 enum {
-    PERMISSIONS = 0777,
-    FSYNCS_MAX = 64, // one syncfs() replaces further ones
+    WALK_DEPTH_MAX = 2 * TREE_DEPTH_MAX,
+    LOCK_TRIES = 20, // a killed predecessor may still be exiting
+    LOCK_PAUSE_MS = 50,
 };
 
 int disk_tree_open(int parent, const char *name)
 {
     return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+bool disk_tree_has(int parent, const char *name)
+{
+    struct stat status;
+    return fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 /* A reader of the files may list and enter the directory. Only its owner may write to it. */
@@ -45,6 +43,24 @@ int disk_tree_make_directory(int parent, const char *name, mode_t mode)
     int error = mkdirat(parent, name, mode) == 0 ? 0 : errno;
     (void)umask(mask);
     return error;
+}
+
+/* The umask or a default ACL may have narrowed the mode. Root's group is nobody's choice. */
+int disk_tree_set_rights(int file, struct disk_tree_rights rights)
+{
+    struct stat status;
+    if (fstat(file, &status) != 0 ||
+        ((status.st_mode & ACCESSPERMS) != rights.mode &&
+         fchmod(file, rights.mode | (status.st_mode & S_ISGID)) != 0)) {
+        return errno;
+    }
+    bool has_group = (status.st_uid != rights.owner &&
+                      fchown(file, rights.owner, rights.group) == 0) ||
+                     status.st_gid == rights.group ||
+                     fchown(file, (uid_t)-1, rights.group) == 0;
+    bool needs_group =
+        rights.group != 0 && ((rights.mode >> 3 ^ rights.mode) & S_IROTH) != 0;
+    return has_group || !needs_group ? 0 : EPERM;
 }
 
 bool disk_tree_read_file(int parent,
@@ -68,286 +84,141 @@ bool disk_tree_read_file(int parent,
     return is_read;
 }
 
-/* ---- writing ------------------------------------------------------------------------ */
-
-struct writer {
-    int root;
-    mode_t file_mode;
-    struct stat root_status;
-    size_t sync_count;
-    char path[TREE_PATH_BYTES_MAX + 1]; // of the present node
-};
-
-static void set_path(struct writer *writer, const struct tree_node *node)
+struct tree_digest disk_tree_digest(int parent, const char *name, struct cs_view path)
 {
-    memcpy(writer->path, node->path.data, node->path.bytes);
-    writer->path[node->path.bytes] = '\0';
-}
-
-/* Returns `error`, or else that of the sync or of close(). */
-static int sync_and_close(struct writer *writer, int file, int error)
-{
-    if (error == 0 && ++writer->sync_count <= FSYNCS_MAX && fsync(file) != 0) {
-        error = errno;
-    }
-    return close(file) != 0 && error == 0 ? errno : error;
-}
-
-/* Sets the owner, the group and the mode, which the umask or a default ACL may have narrowed. */
-static int set_permissions(const struct writer *writer, int file, mode_t mode)
-{
-    const struct stat *root = &writer->root_status;
+    struct tree_digest digest = {0};
+    struct cs_buffer content = {0};
     struct stat status;
-    if (fstat(file, &status) != 0) {
-        return errno;
+    if (fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+        return digest;
     }
-    if ((status.st_mode & PERMISSIONS) != mode &&
-        fchmod(file, mode | (status.st_mode & S_ISGID)) != 0) {
-        return errno;
+    if (S_ISDIR(status.st_mode)) {
+        digest = tree_digest_directory(path);
+    } else if (S_ISREG(status.st_mode) &&
+               disk_tree_read_file(parent, name, CONSENS_VALUE_BYTES_MAX, &content)) {
+        digest = tree_digest_file(path, view_of_buffer(&content));
     }
-    bool has_owners = status.st_uid == root->st_uid && status.st_gid == root->st_gid;
-    return has_owners || fchown(file, root->st_uid, root->st_gid) == 0 ? 0 : errno;
+    buffer_fini(&content);
+    return digest;
 }
 
-static int write_file(struct writer *writer, struct cs_view content)
+int disk_tree_write_note(int parent, const char *name, struct cs_view content)
 {
-    int file = openat(writer->root, writer->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                      writer->file_mode);
+    int file =
+        openat(parent, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (file < 0) {
         return errno;
     }
-    int error = set_permissions(writer, file, writer->file_mode);
-    error = error == 0 ? output_write_all(file, content.data, content.bytes) : error;
-    return sync_and_close(writer, file, error);
+    int error = output_write_all(file, content.data, content.bytes);
+    error = error == 0 && fsync(file) != 0 ? errno : error;
+    (void)close(file);
+    return error;
 }
 
-/*
- * Hard-links an unchanged file from the base, which saves writing and syncing it. Reads it back,
- * because other users may be able to replace the base's files. False: the caller must write it.
- */
-static bool share_file(const struct writer *writer, int base, struct cs_view content)
+/* A lock of fcntl() is not inherited by the subreaper of a reload. */
+int disk_tree_lock(int parent, int *out_lock)
 {
-    struct cs_buffer found = {0};
-    bool is_shared =
-        linkat(base, writer->path, writer->root, writer->path, 0) == 0 &&
-        disk_tree_read_file(writer->root, writer->path, content.bytes, &found) &&
-        view_compare(view_of_buffer(&found), content) == 0;
-    if (!is_shared) {
-        (void)unlinkat(writer->root, writer->path, 0);
-    }
-    buffer_fini(&found);
-    return is_shared;
-}
-
-static int create_node(struct writer *writer,
-                       const struct tree_node *node,
-                       const struct disk_tree_base *base)
-{
-    set_path(writer, node);
-    if (node->is_directory) {
-        return disk_tree_make_directory(writer->root, writer->path,
-                                        disk_tree_directory_mode(writer->file_mode));
-    }
-    bool is_shared = tree_manifest_has(base->manifest, node->digest) &&
-                     share_file(writer, base->root, node->content);
-    return is_shared ? 0 : write_file(writer, node->content);
-}
-
-static int finish_directory(struct writer *writer)
-{
-    int directory = disk_tree_open(writer->root, writer->path);
-    if (directory < 0) {
+    const struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    *out_lock = openat(parent, "lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (*out_lock < 0) {
         return errno;
     }
-    int error =
-        set_permissions(writer, directory, disk_tree_directory_mode(writer->file_mode));
-    return sync_and_close(writer, directory, error);
-}
-
-/*
- * Creates the tree below `root`, and makes it durable before it can be published. Directories are
- * synced last, when they have all their entries. Returns 0 or an errno.
- */
-static int fill(int root,
-                const struct tree *tree,
-                mode_t file_mode,
-                const struct disk_tree_base *base)
-{
-    struct writer writer = {.root = root, .file_mode = file_mode};
-    int error = fstat(root, &writer.root_status) == 0 ? 0 : errno;
-    for (size_t i = 0; i < tree->count && error == 0; i++) {
-        error = create_node(&writer, &tree->nodes[i], base);
-    }
-    for (size_t i = 0; i < tree->count && error == 0; i++) {
-        if (tree->nodes[i].is_directory) {
-            set_path(&writer, &tree->nodes[i]);
-            error = finish_directory(&writer);
+    for (int i = 0; i < LOCK_TRIES; i++) {
+        if (fcntl(*out_lock, F_SETLK, &all) == 0) {
+            return 0;
         }
+        if (errno != EAGAIN && errno != EACCES) {
+            return errno;
+        }
+        (void)poll(NULL, 0, LOCK_PAUSE_MS);
     }
-    if (error == 0 &&
-        (writer.sync_count > FSYNCS_MAX ? syncfs(root) : fsync(root)) != 0) {
-        error = errno;
-    }
-    return error;
-}
-
-/*
- * Creates the stage. If the model directory is setgid, new files must get its group. A user outside
- * that group cannot chown() to it, but can inherit it: the stage is then created inside the model,
- * and moved into the store. Returns 0 or an errno.
- */
-static int make_stage(int store, int model, const struct stat *wanted)
-{
-    int error = disk_tree_make_directory(store, STAGE, S_IRWXU);
-    if (error == 0 && (wanted->st_mode & S_ISGID) != 0 &&
-        fchownat(store, STAGE, (uid_t)-1, wanted->st_gid, 0) != 0 &&
-        wanted->st_uid == geteuid() &&
-        disk_tree_make_directory(model, HEIR, S_IRWXU) == 0 &&
-        renameat(model, HEIR, store, STAGE) != 0) {
-        error = errno;
-        (void)unlinkat(model, HEIR, AT_REMOVEDIR);
-    }
-    return error;
-}
-
-/* The root gets its permissions before it is filled, because its entries inherit from it. */
-int disk_tree_stage(int store,
-                    const struct tree *tree,
-                    mode_t file_mode,
-                    const struct disk_tree_base *base)
-{
-    struct stat wanted = {.st_mode = disk_tree_directory_mode(file_mode)};
-    if (base->is_model && fstat(base->root, &wanted) != 0) {
-        return errno;
-    }
-    int error = make_stage(store, base->root, &wanted);
-    if (error == 0) {
-        error =
-            disk_tree_make_directory(store, DISK_TREE_STAGED, wanted.st_mode | S_IRWXU);
-    }
-    int root = error == 0 ? disk_tree_open(store, DISK_TREE_STAGED) : -1;
-    if (root < 0) {
-        return error != 0 ? error : errno;
-    }
-    error = base->is_model ? permissions_copy(base->root, root, file_mode) : 0;
-    error = error == 0 ? fill(root, tree, file_mode, base) : error;
-    (void)close(root);
-    return error;
-}
-
-void disk_tree_discard_stage(int store)
-{
-    disk_tree_discard(store, DISK_TREE_STAGED);
-    disk_tree_discard(store, STAGE);
+    return EWOULDBLOCK;
 }
 
 /* ---- walking ------------------------------------------------------------------------ */
 
-enum action { INSPECT, REMOVE, DISCARD };
-
 struct walk {
-    enum action action;
-    struct cs_view manifest;
-    mode_t file_mode;
-    size_t own_count;
-    struct disk_tree_survey survey;
+    const struct disk_tree_visitor *visitor;
     struct cs_buffer path;
-    struct cs_buffer content;
+    int depth;
 };
 
-static bool is_own(struct walk *walk, int parent, const char *name, mode_t mode)
+static int walk_directory(struct walk *walk, int directory, int twin);
+
+// NOLINTNEXTLINE(misc-no-recursion): at most WALK_DEPTH_MAX levels
+static int descend(struct walk *walk, struct disk_tree_entry *entry)
 {
-    struct cs_view path = view_of_buffer(&walk->path);
-    if (walk->action == DISCARD) {
-        return true;
+    const struct disk_tree_visitor *visitor = walk->visitor;
+    int directory = disk_tree_open(entry->parent, entry->name);
+    if (directory < 0) {
+        return errno;
     }
-    if (S_ISDIR(mode)) {
-        return tree_manifest_has(walk->manifest, tree_digest_directory(path));
-    }
-    walk->content.bytes = 0;
-    return S_ISREG(mode) &&
-           disk_tree_read_file(parent, name, CONSENS_VALUE_BYTES_MAX, &walk->content) &&
-           tree_manifest_has(walk->manifest,
-                             tree_digest_file(path, view_of_buffer(&walk->content)));
+    int twin = entry->twin >= 0 ? disk_tree_open(entry->twin, entry->name) : -1;
+    buffer_append(&walk->path, "/", 1);
+    int error =
+        ++walk->depth > WALK_DEPTH_MAX ? ELOOP : walk_directory(walk, directory, twin);
+    walk->depth--;
+    (void)close(twin);
+    (void)close(directory);
+    entry->path.data = walk->path.data; // the buffer may have moved
+    return error == 0 && visitor->leave != NULL ? visitor->leave(visitor->context, entry)
+                                                : error;
 }
 
-static void note_mode(struct walk *walk, mode_t mode)
-{
-    mode_t wanted =
-        S_ISDIR(mode) ? disk_tree_directory_mode(walk->file_mode) : walk->file_mode;
-    if ((mode & PERMISSIONS) != wanted) {
-        walk->survey.has_other_mode = true;
-    }
-}
-
-// NOLINTNEXTLINE(misc-no-recursion): at most TREE_DEPTH_MAX levels
-static void walk_directory(struct walk *walk, int parent, const char *name, int depth)
+/* Reads all names first, because readdir() may return a name again that the visitor has replaced. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static int walk_directory(struct walk *walk, int directory, int twin)
 {
     size_t path_bytes = walk->path.bytes;
-    int directory = disk_tree_open(parent, name);
-    DIR *listing = directory >= 0 ? fdopendir(directory) : NULL;
-    if (listing == NULL) {
-        (void)close(directory);
-        return;
+    struct dirent **names = NULL;
+    int count = scandirat(directory, ".", &names, NULL, NULL);
+    int error = count < 0 ? errno : 0;
+    for (int i = 0; i < count; i++) {
+        const char *name = names[i]->d_name;
+        struct disk_tree_entry entry = {.parent = directory, .twin = twin, .name = name};
+        if (error == 0 && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
+            fstatat(directory, name, &entry.status, AT_SYMLINK_NOFOLLOW) == 0) {
+            walk->path.bytes = path_bytes;
+            buffer_append(&walk->path, name, strlen(name));
+            entry.path = view_of_buffer(&walk->path);
+            error = walk->visitor->enter(walk->visitor->context, &entry);
+            error = error == DISK_TREE_DESCEND ? descend(walk, &entry) : error;
+        }
+        free(names[i]);
     }
-    const struct dirent *entry = NULL;
-    // No other thread uses this DIR, so readdir() is safe.
-    // cppcheck-suppress readdirCalled
-    while ((entry = readdir(listing)) != NULL) { // NOLINT(concurrency-mt-unsafe)
-        struct stat status;
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            fstatat(directory, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
-            continue;
-        }
-        walk->path.bytes = path_bytes;
-        buffer_append(&walk->path, entry->d_name, strlen(entry->d_name));
-        if (!is_own(walk, directory, entry->d_name, status.st_mode)) {
-            walk->survey.has_foreign = true;
-            continue;
-        }
-        walk->own_count++;
-        note_mode(walk, status.st_mode);
-        if (S_ISDIR(status.st_mode) && depth < TREE_DEPTH_MAX) {
-            buffer_append(&walk->path, "/", 1);
-            walk_directory(walk, directory, entry->d_name, depth + 1);
-        }
-        if (walk->action != INSPECT) {
-            (void)unlinkat(directory, entry->d_name,
-                           S_ISDIR(status.st_mode) ? AT_REMOVEDIR : 0);
-        }
-    }
-    (void)closedir(listing);
+    free(names);
+    return error;
 }
 
-static void walk_version(struct walk *walk, int root)
+int disk_tree_walk(int root, int twin, const struct disk_tree_visitor *visitor)
 {
-    walk_directory(walk, root, ".", 0);
-    buffer_fini(&walk->path);
-    buffer_fini(&walk->content);
+    struct walk walk = {.visitor = visitor};
+    int error = walk_directory(&walk, root, twin);
+    buffer_fini(&walk.path);
+    return error;
 }
 
-struct disk_tree_survey
-disk_tree_inspect(int root, struct cs_view manifest, mode_t file_mode)
+static int remove_entry(void *context, const struct disk_tree_entry *entry)
 {
-    struct walk walk = {.action = INSPECT, .manifest = manifest, .file_mode = file_mode};
-    if (root >= 0) {
-        walk_version(&walk, root);
-        walk.survey.is_intact = walk.own_count * TREE_DIGEST_BYTES == manifest.bytes;
-    }
-    return walk.survey;
+    (void)context;
+    int flags = S_ISDIR(entry->status.st_mode) ? AT_REMOVEDIR : 0;
+    return unlinkat(entry->parent, entry->name, flags) == 0 ? 0 : errno;
 }
 
-void disk_tree_remove(int root, struct cs_view manifest)
+static int empty_or_remove(void *context, const struct disk_tree_entry *entry)
 {
-    walk_version(&(struct walk){.action = REMOVE, .manifest = manifest}, root);
+    return S_ISDIR(entry->status.st_mode) ? DISK_TREE_DESCEND
+                                          : remove_entry(context, entry);
 }
 
-void disk_tree_discard(int parent, const char *name)
+int disk_tree_discard(int parent, const char *name)
 {
     int root = disk_tree_open(parent, name);
-    if (root >= 0) {
-        walk_version(&(struct walk){.action = DISCARD}, root);
-        (void)close(root);
-        (void)unlinkat(parent, name, AT_REMOVEDIR);
+    if (root < 0) {
+        return errno == ENOENT ? 0 : errno;
     }
+    int error = disk_tree_walk(
+        root, -1, &(struct disk_tree_visitor){empty_or_remove, remove_entry, NULL});
+    (void)close(root);
+    return error == 0 && unlinkat(parent, name, AT_REMOVEDIR) != 0 ? errno : error;
 }

@@ -1,6 +1,7 @@
 /*
- * disk_tree.h - a version is one tree (tree.h) on disk. These functions write, inspect and remove
- * it. The last two follow no symbolic link. `root` is the open directory of the version.
+ * disk_tree.h - the operations on files and directories that `sync` is built from. Other users may
+ * write to its directory, so none of them follows a symbolic link as the last component of a name,
+ * and a walk follows none at all. An int result is 0 or an errno, unless it is an open directory.
  *
  * Thread: main only.
  */
@@ -9,50 +10,58 @@
 
 #include "cli/deliver/tree.h"
 
-#include <sys/types.h>
+#include <sys/stat.h>
 
-/* -1 with errno set if `name` is no directory, also if it is a link to one. */
+/* -1 with errno set if `name` is no directory. */
 int disk_tree_open(int parent, const char *name);
+bool disk_tree_has(int parent, const char *name);
 /* The mode of a directory for the readers of files with `file_mode`. */
 mode_t disk_tree_directory_mode(mode_t file_mode);
-/* Ignores the umask. 0 or an errno. */
+/* Ignores the umask. */
 int disk_tree_make_directory(int parent, const char *name, mode_t mode);
 
-struct disk_tree_base { // the predecessor of a new version
-    int root;
-    bool is_model;           // the new version gets its permissions (permissions.h)
-    struct cs_view manifest; // the files to share by hard links; may be empty
+struct disk_tree_rights {
+    mode_t mode;
+    uid_t owner;
+    gid_t group;
 };
 
-#define DISK_TREE_STAGED "new/root" // no other user can enter its parent
+/* Only root can set the owner. EPERM: the group cannot be set, and it decides who may read. */
+int disk_tree_set_rights(int file, struct disk_tree_rights rights);
 
-/*
- * Writes the tree to DISK_TREE_STAGED in `store`, durably. The entries get the owner and the group
- * of their root. 0 or an errno.
- */
-int disk_tree_stage(int store,
-                    const struct tree *tree,
-                    mode_t file_mode,
-                    const struct disk_tree_base *base);
-void disk_tree_discard_stage(int store);
-
-struct disk_tree_survey {
-    bool is_intact;      // it has everything that the manifest lists
-    bool has_foreign;    // it has something else
-    bool has_other_mode; // on something that the manifest lists
-};
-
-struct disk_tree_survey
-disk_tree_inspect(int root, struct cs_view manifest, mode_t file_mode);
-/* Removes only the files that the manifest lists, and its directories if they are then empty. */
-void disk_tree_remove(int root, struct cs_view manifest);
-/* Removes a version that was never published, with everything in it. */
-void disk_tree_discard(int parent, const char *name);
-
-/* Appends the contents of a regular file. False: it is none, unreadable or too large. */
+/* Appends the content of a regular file. False: it is none, unreadable or too large. */
 bool disk_tree_read_file(int parent,
                          const char *name,
                          size_t bytes_max,
                          struct cs_buffer *out);
+/* The digest (tree.h) of what `name` holds, as if it were at `path`. Zeros if no key can make it. */
+struct tree_digest disk_tree_digest(int parent, const char *name, struct cs_view path);
+/* Writes a private file, and syncs it. */
+int disk_tree_write_note(int parent, const char *name, struct cs_view content);
+/* Locks the file "lock" until the caller closes *out_lock. EWOULDBLOCK: another process has it. */
+int disk_tree_lock(int parent, int *out_lock);
+
+struct disk_tree_entry {
+    int parent;
+    int twin; // the directory of the same path in the other tree; -1: there is none
+    const char *name;
+    struct cs_view path; // from the root
+    struct stat status;
+};
+
+enum { DISK_TREE_DESCEND = -1 };
+
+struct disk_tree_visitor {
+    /* Returns 0, DISK_TREE_DESCEND, or an errno that ends the walk. */
+    int (*enter)(void *context, const struct disk_tree_entry *entry);
+    /* Follows the entries of a directory. May be NULL. */
+    int (*leave)(void *context, const struct disk_tree_entry *entry);
+    void *context;
+};
+
+/* Visits the entries of `root`, which the visitor may change. `twin` is another tree, or -1. */
+int disk_tree_walk(int root, int twin, const struct disk_tree_visitor *visitor);
+/* Removes a directory with everything in it. A missing one is no failure. */
+int disk_tree_discard(int parent, const char *name);
 
 #endif

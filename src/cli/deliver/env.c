@@ -30,6 +30,9 @@ struct env {
     struct skipped skipped;
     struct cs_buffer wanted;  // the variables of the last copy
     struct cs_buffer running; // those of the program
+    bool is_complete;         // the last copy may be delivered
+    bool has_started;
+    struct retry refusal; // only limits its messages
     struct child_job job;
 };
 
@@ -53,8 +56,18 @@ static size_t space_of(char *const *argv)
 static void step(struct env *env)
 {
     if (mirror_step(&env->mirror)) {
+        struct error error = {0};
         variables_build(&env->mirror.keys, &env->rules, &env->skipped, &env->wanted);
-        skipped_report(&env->skipped);
+        env->is_complete = skipped_report(&env->skipped, &error);
+        if (env->is_complete) {
+            retry_reset(&env->refusal, "all keys can be delivered again");
+        } else if (!env->has_started) {
+            report_line("env", "%s", error.text);
+        } else {
+            retry_fail(&env->refusal, &error);
+            env->wanted.bytes = 0;
+            buffer_append(&env->wanted, env->running.data, env->running.bytes);
+        }
     }
 }
 
@@ -70,7 +83,10 @@ static int read_first(struct env *env)
     while (!env->mirror.has_copy && env->mirror.code == CLI_OK && env->job.signal == 0) {
         wait_and_step(env, UINT64_MAX);
     }
-    return env->job.signal != 0 ? CLI_SIGNALED + env->job.signal : env->mirror.code;
+    if (env->job.signal != 0) {
+        return CLI_SIGNALED + env->job.signal;
+    }
+    return env->mirror.has_copy && !env->is_complete ? CLI_CONFLICT : env->mirror.code;
 }
 
 static struct child child_of(const struct env *env, const char *const *variables)
@@ -78,11 +94,13 @@ static struct child child_of(const struct env *env, const char *const *variables
     return (struct child){.command = "env",
                           .argv = env->remote->child_argv,
                           .variables = variables,
+                          .hides_credentials = !env->remote->delivery.keeps_credentials,
                           .input = -1};
 }
 
 static void start(struct env *env)
 {
+    env->has_started = true;
     env->running.bytes = 0;
     buffer_append(&env->running, env->wanted.data, env->wanted.bytes);
     const char **variables = variables_list(&env->running);
@@ -160,7 +178,14 @@ const struct cli_option cli_env_options[] = {
      "let a key set this protected variable, such as PATH or\n"
      "NODE_OPTIONS; may be repeated"},
     {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
-     "how long to retry the first read. Default: no limit"},
+     "how long to wait for the first keys. Default: no limit"},
+    {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
+     "run PROGRAM also if the prefix has no keys"},
+    {"skip-invalid", NULL, CLI_FIELD(struct remote, delivery.skips_invalid),
+     "run PROGRAM without the keys that cannot be variables"},
+    {"keep-credentials", NULL, CLI_FIELD(struct remote, delivery.keeps_credentials),
+     "let PROGRAM inherit CONSENS_TOKEN, CONSENS_USER,\n"
+     "CONSENS_PASSWORD and CONSENS_SECRET"},
     {"restart", NULL, CLI_FIELD(struct remote, delivery.restarts),
      "restart PROGRAM whenever its variables change"},
     {"kill-timeout", "TIME", CLI_FIELD(struct remote, delivery.kill_timeout),
@@ -194,7 +219,8 @@ static bool check_arguments(const struct remote *remote)
 int cli_run_env(struct remote *remote)
 {
     const struct delivery_options *options = &remote->delivery;
-    struct env env = {.remote = remote};
+    struct env env = {.remote = remote,
+                      .refusal = {.command = "env", .pause_max_ms = REPORT_REPEAT_MS}};
     uint64_t kill_ms = DEFAULT_KILL_MS;
     bool is_valid =
         check_arguments(remote) &&
@@ -209,7 +235,9 @@ int cli_run_env(struct remote *remote)
                                         .allowed = options->allowed.values,
                                         .allowed_count = options->allowed.count,
                                         .space_bytes = space_of(remote->child_argv)};
-    env.skipped = (struct skipped){.command = "env", .prefix = env.mirror.prefix};
+    env.skipped = (struct skipped){.command = "env",
+                                   .prefix = env.mirror.prefix,
+                                   .is_allowed = options->skips_invalid};
     job_open(&env.job);
     env.job.grace_ms = kill_ms;
     code = read_first(&env);

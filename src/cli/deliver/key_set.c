@@ -35,6 +35,22 @@ bool key_set_take(struct cs_view *rest, struct key_set_pair *out_pair)
     return true;
 }
 
+bool key_set_names_folder(struct cs_view name)
+{
+    return name.bytes == 0 || name.data[name.bytes - 1] == '/';
+}
+
+bool key_set_is_empty(const struct key_set *set)
+{
+    struct key_set_pair pair;
+    for (struct cs_view rest = view_of_buffer(&set->pairs); key_set_take(&rest, &pair);) {
+        if (pair.value.bytes > 0 || !key_set_names_folder(pair.name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void key_set_fini(struct key_set *set)
 {
     buffer_fini(&set->pairs);

@@ -25,6 +25,10 @@ struct key_set_pair {
 void key_set_append(struct key_set *set, const struct key_set_pair *pair);
 /* Takes the next pair from `rest`, a view of `pairs`. False: there is none. */
 bool key_set_take(struct cs_view *rest, struct key_set_pair *out_pair);
+/* Consul creates such keys, with empty values, for its folders. */
+bool key_set_names_folder(struct cs_view name);
+/* True if the set has nothing to deliver, except for folders. */
+bool key_set_is_empty(const struct key_set *set);
 /* Leaves an empty set. */
 void key_set_fini(struct key_set *set);
 

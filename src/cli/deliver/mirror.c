@@ -83,40 +83,37 @@ static void keep_watching(struct mirror *mirror, uint64_t revision)
     consens_request_destroy(&request);
 }
 
-/*
- * Keeps the last copy in place of an empty listing, and warns at intervals. The store has lost its
- * data, and delivering that would remove an application's configuration.
- */
-static void hold_copy(struct mirror *mirror)
+/* Keeps the last copy, if any, in place of an empty listing, and says so at intervals. */
+static void refuse_empty(struct mirror *mirror)
 {
+    bool gives_up = !mirror->has_copy && clock_now_ms() >= mirror->give_up_ms;
     mirror->is_changed = false;
-    if (clock_now_ms() < mirror->warn_ms) {
+    mirror->code = gives_up ? CLI_NOT_FOUND : CLI_OK;
+    if (!gives_up && clock_now_ms() < mirror->warn_ms) {
         return;
     }
     mirror->warn_ms = clock_now_ms() + REPORT_REPEAT_MS;
-    consens_future_destroy(&mirror->watch); // it may wait for the old revision
+    consens_future_destroy(
+        &mirror->watch); // it may wait for a revision that the store has lost
     report_line(
         mirror->remote->command,
-        "warning: the store's revision has gone back or its cluster is new, and no key "
-        "begins with \"%.300s\"; keeping what was delivered at revision %llu. Check "
-        "whether a node has started without its data. To accept the empty state, "
-        "restart this command",
-        mirror->prefix, (unsigned long long)mirror->keys.revision);
+        "no key begins with \"%.300s\"; %s. Check the prefix and the endpoints, or "
+        "pass --allow-empty if no keys is a valid configuration",
+        mirror->prefix,
+        gives_up           ? "nothing is delivered"
+        : mirror->has_copy ? "keeping the last delivery until one does"
+                           : "waiting until one does");
 }
 
 /* Makes the finished listing the copy to deliver, and notes whether its content is new. */
 static void replace_copy(struct mirror *mirror)
 {
     if (mirror->warn_ms != 0) {
-        report_line(mirror->remote->command, "the prefix is delivered again");
+        report_line(mirror->remote->command, "the prefix has keys, which are delivered");
     }
     mirror->warn_ms = 0;
-    mirror->is_holding = false;
     mirror->is_changed = view_compare(view_of_buffer(&mirror->keys.pairs),
                                       view_of_buffer(&mirror->next.pairs)) != 0;
-    if (mirror->next.count == 0 && (!mirror->has_copy || mirror->keys.count > 0)) {
-        report_line(mirror->remote->command, "no key begins with \"%s\"", mirror->prefix);
-    }
     key_set_fini(&mirror->keys);
     mirror->keys = mirror->next;
     mirror->next = (struct key_set){0};
@@ -128,16 +125,19 @@ static void accept_listing(struct mirror *mirror)
     uint64_t now_ms = clock_now_ms();
     uint64_t revision = mirror->next.revision;
     retry_reset(&mirror->retry, "the prefix can be read again");
-    if (mirror->is_holding && mirror->next.count == 0) {
-        hold_copy(mirror);
+    if (key_set_is_empty(&mirror->next) && !mirror->remote->allows_empty) {
+        refuse_empty(mirror);
     } else {
         replace_copy(mirror);
     }
     forget_listing(mirror);
     mirror->refresh_ms = UINT64_MAX;
-    if (mirror->follows) {
+    if (mirror->code == CLI_OK && (mirror->follows || !mirror->has_copy)) {
         uint64_t size_ms = mirror->keys.pairs.bytes / REFRESH_BYTES_PER_MS;
         mirror->refresh_ms = now_ms + smaller(REFRESH_MIN_MS + size_ms, REFRESH_MAX_MS);
+        if (!mirror->has_copy) {
+            mirror->refresh_ms = smaller(mirror->refresh_ms, mirror->give_up_ms);
+        }
         // Constant changes keep the node busy for at most half of the time.
         mirror->retry.due_ms =
             now_ms + smaller(PAUSE_MIN_MS + now_ms - mirror->began_ms, PAUSE_MAX_MS);
@@ -175,7 +175,7 @@ static void send_check(struct mirror *mirror)
     consens_txn_if_range(txn, CONSENS_KEY_COUNT, &range, CONSENS_EQUAL,
                          mirror->next.count);
     txn->cluster = mirror->next.cluster;
-    mirror->awaited = MIRROR_CHECK;
+    mirror->is_checking = true;
     send_request(mirror, txn);
     consens_request_destroy(&txn);
     buffer_fini(&end);
@@ -199,26 +199,6 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
     }
 }
 
-/*
- * Called when all keys are gone, to tell a deletion from a store that has lost its data. A deletion
- * raises the revision, but a new store may have passed the copy's revision too. So this asks
- * whether the prefix had keys at that revision, in that cluster. True: the loss is certain, and
- * nothing was asked.
- */
-static bool examine_loss(struct mirror *mirror)
-{
-    if (mirror->next.revision <= mirror->keys.revision) {
-        mirror->is_holding = true;
-        return true;
-    }
-    consens_request_set_revision(mirror->list, mirror->keys.revision);
-    consens_request_set_limit(mirror->list, 1);
-    mirror->list->cluster = mirror->keys.cluster;
-    mirror->awaited = MIRROR_PAST;
-    send_request(mirror, mirror->list);
-    return false;
-}
-
 /* True: the listing is complete. */
 static bool take_page(struct mirror *mirror, const struct consens_answer *page)
 {
@@ -235,7 +215,7 @@ static bool take_page(struct mirror *mirror, const struct consens_answer *page)
     } else if (mirror->is_mixed) {
         send_check(mirror);
     } else {
-        return mirror->next.count > 0 || mirror->keys.count == 0 || examine_loss(mirror);
+        return true;
     }
     return false;
 }
@@ -244,19 +224,7 @@ static bool take_response(struct mirror *mirror)
 {
     const struct consens_answer *answer = consens_future_get(mirror->future);
     if (answer->code == CONSENS_OK) {
-        if (mirror->awaited == MIRROR_PAST) {
-            mirror->is_holding = answer->item_count == 0;
-        }
-        return mirror->awaited != MIRROR_PAGE || take_page(mirror, answer);
-    }
-    if (mirror->awaited == MIRROR_PAST && answer->code == CONSENS_NEW_CLUSTER) {
-        mirror->is_holding = true;
-        return true;
-    }
-    if (mirror->awaited == MIRROR_PAST &&
-        (answer->code == CONSENS_CHANGES_LOST || answer->code == CONSENS_OLD_RELEASE ||
-         answer->code == CONSENS_MALFORMED)) {
-        return true; // without that revision, a hold neither begins nor ends
+        return mirror->is_checking || take_page(mirror, answer);
     }
     if (answer->code == CONSENS_PRECONDITION_FAILED) {
         fail(mirror, CLI_NOT_APPLIED,
@@ -300,7 +268,7 @@ static void begin_listing(struct mirror *mirror)
     client_bind(mirror->client, false);
     atomic_store(&mirror->is_stale, false);
     mirror->is_mixed = false;
-    mirror->awaited = MIRROR_PAGE;
+    mirror->is_checking = false;
     mirror->began_ms = clock_now_ms();
     mirror->list = consens_request_list(mirror->prefix, strlen(mirror->prefix));
     consens_request_set_limit(mirror->list, CONSENS_LIST_MAX);
@@ -327,7 +295,7 @@ bool mirror_step(struct mirror *mirror)
     if (is_complete) {
         accept_listing(mirror);
     }
-    return is_complete;
+    return is_complete && mirror->has_copy;
 }
 
 int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms)
@@ -348,13 +316,15 @@ bool mirror_read_time(const struct remote *remote,
     return cli_read_number(remote->command, option, text, rule, time_ms);
 }
 
-/* "app" means "app/", and does not include "apple/". "app." and "APP_" stay as they are. */
-static char *complete_prefix(const char *given)
+/* "app" means "app/", and does not include "apple/". "app." and "APP_" stay, and need --partial. */
+static char *complete_prefix(const struct remote *remote)
 {
+    const char *given = remote->arguments.values[0];
     size_t bytes = strlen(given);
     char *prefix = alloc_zeroed(bytes + 2, 1);
     memcpy(prefix, given, bytes + 1);
-    if (bytes > 0 && strchr("/._-:", given[bytes - 1]) == NULL) {
+    if (bytes > 0 && !remote->flags[OPTION_PARTIAL] &&
+        strchr("/._-:", given[bytes - 1]) == NULL) {
         prefix[bytes] = '/';
     }
     return prefix;
@@ -363,7 +333,8 @@ static char *complete_prefix(const char *given)
 static bool check_request(const struct remote *remote, const char *prefix)
 {
     consens_request_t *request = consens_request_list(prefix, strlen(prefix));
-    bool is_valid = remote_set_options(remote, request);
+    bool is_valid =
+        remote_check_prefix(remote, prefix) && remote_set_options(remote, request);
     if (is_valid && consens_request_check(request) != CONSENS_OK) {
         log_message("consens %s: the prefix is longer than any key", remote->command);
         is_valid = false;
@@ -378,7 +349,7 @@ int mirror_open(struct mirror *mirror,
                 uint64_t wait_ms)
 {
     *mirror = (struct mirror){
-        .prefix = complete_prefix(remote->arguments.values[0]),
+        .prefix = complete_prefix(remote),
         .remote = remote,
         .follows = follows,
         .retry = {.command = remote->command, .pause_max_ms = PAUSE_MAX_MS},

@@ -5,8 +5,8 @@
  * triggers the next listing, and so does a timer. Lost history, a lagging node or a restored
  * cluster therefore cannot leave a mixture, and a failure leaves the last copy.
  *
- * The last copy also stays if the prefix is empty because the store's revision has gone back or its
- * cluster is new, as when a node starts without its volume. Nobody has deleted the keys then.
+ * A prefix without keys is no copy, unless --allow-empty says so: it is most often a typing error,
+ * another cluster, or a node that has started without its data.
  *
  * Thread: main only, between job_open() and job_close(). Responses end job_wait().
  */
@@ -39,10 +39,10 @@ struct mirror {
     consens_future_t *future; // NULL: idle
     struct key_set next;
     uint64_t began_ms;
-    bool is_mixed; // the pages of `next` are of several revisions
-    enum { MIRROR_PAGE, MIRROR_CHECK, MIRROR_PAST } awaited; // by `future`
-    bool is_holding;  // the store has lost the keys of `keys`
-    uint64_t warn_ms; // the time of the next warning about that
+    bool is_mixed;    // the pages of `next` are of several revisions
+    bool is_checking; // `future` is that of send_check()
+    uint64_t
+        warn_ms; // the time of the next warning that the prefix is empty; 0: it is not
     consens_future_t *watch;
     atomic_bool is_stale;
 };
@@ -53,7 +53,7 @@ int mirror_open(struct mirror *mirror,
                 const struct remote *remote,
                 bool follows,
                 uint64_t wait_ms);
-/* Does the work that is due. True: a listing has succeeded, and `keys` is to be delivered. */
+/* Does the work that is due. True: a listing has succeeded, and `keys` is to be delivered, or kept. */
 bool mirror_step(struct mirror *mirror);
 /* The time for job_wait() until the next step, or until `due_ms` of clock_now_ms(). */
 int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms);

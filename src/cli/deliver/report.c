@@ -80,26 +80,33 @@ void skipped_add(struct skipped *skipped, struct cs_view name, const char *reaso
     if (++skipped->count > SKIPPED_LINES_MAX) {
         return;
     }
-    text_append(out, "skipped the key \"");
+    text_append(out,
+                skipped->is_allowed ? "skipped the key \"" : "cannot deliver the key \"");
     escape_append(out, view_of_text(skipped->prefix));
     escape_append(out, view_of(name.data, is_long ? SHOWN_NAME_BYTES : name.bytes));
     text_format(out, "%s\": %s\n", is_long ? "..." : "", reason);
 }
 
-void skipped_report(struct skipped *skipped)
+bool skipped_report(struct skipped *skipped, struct error *out_error)
 {
     struct cs_view rest = view_of_buffer(&skipped->lines);
     struct cs_view line;
-    if (skipped->digest == skipped->reported_digest) {
-        return;
+    if (skipped->digest != skipped->reported_digest) {
+        while (text_take_part(&rest, '\n', &line)) {
+            report_line(skipped->command, "%.*s", (int)line.bytes,
+                        (const char *)line.data);
+        }
+        if (skipped->count > SKIPPED_LINES_MAX) {
+            report_line(skipped->command, "there are %zu such keys in all",
+                        skipped->count);
+        }
     }
     skipped->reported_digest = skipped->digest;
-    while (text_take_part(&rest, '\n', &line)) {
-        report_line(skipped->command, "%.*s", (int)line.bytes, (const char *)line.data);
-    }
-    if (skipped->count > SKIPPED_LINES_MAX) {
-        report_line(skipped->command, "skipped %zu keys in all", skipped->count);
-    }
+    return skipped->count == 0 || skipped->is_allowed ||
+           error_set(out_error,
+                     "nothing is delivered, because %zu of the keys cannot be; correct "
+                     "them, or pass --skip-invalid to deliver the others",
+                     skipped->count);
 }
 
 void skipped_fini(struct skipped *skipped)

@@ -36,6 +36,7 @@ void retry_reset(struct retry *retry, const char *recovery);
 struct skipped { // the keys of one revision that cannot be delivered
     const char *command;
     const char *prefix;
+    bool is_allowed; // --skip-invalid
     size_t count;
     // Private:
     struct cs_buffer lines;
@@ -46,8 +47,9 @@ struct skipped { // the keys of one revision that cannot be delivered
 void skipped_begin(struct skipped *skipped);
 /* `name` is the key without the prefix. */
 void skipped_add(struct skipped *skipped, struct cs_view name, const char *reason);
-/* Prints the list, unless it equals the last one. */
-void skipped_report(struct skipped *skipped);
+/* Prints the list, unless it equals the last one. False: the other keys must not be delivered
+ * either, because the program would get an incomplete configuration. */
+bool skipped_report(struct skipped *skipped, struct error *out_error);
 void skipped_fini(struct skipped *skipped);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * sync.c - `consens sync PREFIX DIR -- RELOAD`. Each copy of the mirror is compared with DIR, which
- * also finds local edits. DIR does not change while the reload runs, so the reload reads one
+ * also finds missing files. DIR does not change while the reload runs, so the reload reads one
  * revision. The mirror does not change while the check runs, so DIR gets the files that it saw.
  */
 #include "base/alloc.h"
@@ -21,6 +21,8 @@ enum {
     DEFAULT_MODE = 0600,
     DEFAULT_RELOAD_MS = 60 * 1000,
     PAUSE_MAX_MS = 30 * 1000,
+    RELOAD_PAUSE_MAX_MS = 15 * 60 * 1000, // each attempt may disturb the program
+    SURVIVORS_MAX = 8, // of consecutive jobs; each is a process that may stay for ever
     QUIET_PERIODS_MAX = 4, // the longest delay by constant changes
 };
 
@@ -39,15 +41,20 @@ struct sync {
     uint64_t revision;        // of DIR
     uint64_t first_change_ms; // of the mirror since the last update began; 0: none
     uint64_t quiet_end_ms;
+    int survivor_count;
     struct retry update;
     struct retry reload;
-    int code; // CLI_CONTINUE until --once has failed
+    int code; // CLI_CONTINUE until the command has failed for good
 };
 
+/* A refusal of DIR ends the command at its start. Other failures, such as a full disk, may pass. */
 static void
 fail(struct sync *sync, struct retry *retry, int code, const struct error *error)
 {
-    if (sync->remote->delivery.is_once) {
+    bool is_refused =
+        code == CLI_UNUSABLE && sync->dir.is_refused && !sync->has_delivered;
+    if (sync->remote->delivery.is_once || is_refused ||
+        sync->survivor_count == SURVIVORS_MAX) {
         report_line("sync", "%s", error->text);
         sync->code = code;
     } else {
@@ -55,11 +62,24 @@ fail(struct sync *sync, struct retry *retry, int code, const struct error *error
     }
 }
 
-/* Reports that DIR could not be updated. The update is retried later, except with --once. */
+/* Reports that DIR could not be updated. */
 static void fail_to_write(struct sync *sync, const struct error *error)
 {
     sync->needs_reload = false; // until an update succeeds
     fail(sync, &sync->update, sync->dir.is_refused ? CLI_UNUSABLE : CLI_IO_ERROR, error);
+}
+
+/* False: some keys cannot be files, which was reported. Otherwise call tree_fini(). */
+static bool build_tree(struct sync *sync, struct tree *out_tree)
+{
+    struct error error = {0};
+    tree_init(out_tree, &sync->mirror.keys, &sync->skipped);
+    bool is_complete = skipped_report(&sync->skipped, &error);
+    if (!is_complete) {
+        tree_fini(out_tree);
+        fail(sync, &sync->update, CLI_CONFLICT, &error);
+    }
+    return is_complete;
 }
 
 static void update(struct sync *sync)
@@ -67,8 +87,9 @@ static void update(struct sync *sync)
     struct tree tree;
     struct error error = {0};
     bool is_changed = false;
-    tree_init(&tree, &sync->mirror.keys, &sync->skipped);
-    skipped_report(&sync->skipped);
+    if (!build_tree(sync, &tree)) {
+        return;
+    }
     sync->needs_update = !target_dir_update(&sync->dir, &tree, &is_changed, &error);
     tree_fini(&tree);
     if (sync->needs_update) {
@@ -98,6 +119,7 @@ start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *v
     struct child child = {.command = "sync",
                           .argv = argv,
                           .variables = variables,
+                          .hides_credentials = !sync->remote->delivery.keeps_credentials,
                           .input = child_input("", 0)};
     if (sync->reload_ms != 0) {
         uint64_t term_ms = clock_boot_ms() + sync->reload_ms;
@@ -108,7 +130,7 @@ start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *v
 }
 
 /*
- * Writes the new files beside DIR and runs --check on them, so that invalid ones never reach the
+ * Writes a copy of the new files and runs --check on them, so that invalid ones never reach the
  * application. If DIR has these files already, no check is needed.
  */
 static void start_check(struct sync *sync)
@@ -117,8 +139,9 @@ static void start_check(struct sync *sync)
     struct error error = {0};
     char variable[64 + PATH_MAX] = "CONSENS_STAGED_DIR=";
     char *path = variable + strlen(variable);
-    tree_init(&tree, &sync->mirror.keys, &sync->skipped);
-    skipped_report(&sync->skipped);
+    if (!build_tree(sync, &tree)) {
+        return;
+    }
     bool is_staged = target_dir_begin_check(&sync->dir, &tree, path, &error);
     tree_fini(&tree);
     if (!is_staged) {
@@ -135,52 +158,50 @@ static void start_check(struct sync *sync)
 }
 
 /*
- * Delivers the files if the check has passed. A check that has received a signal may exit with 0
- * without having done its work.
+ * Ends the check or the reload, and reports its failure, which `error` begins to describe. One that
+ * has received a signal may exit with 0 without having done its work.
  */
-static void finish_check(struct sync *sync)
+static bool has_job_succeeded(struct sync *sync, struct retry *retry, struct error *error)
 {
     const struct child_job *job = &sync->job;
-    struct error error = {0};
+    bool has_failed = job->code != CLI_OK || job->is_overdue;
     sync->state = IDLE;
-    target_dir_end_check(&sync->dir);
-    if (job->signal != 0) {
-        return;
+    sync->survivor_count = job->has_survivor ? sync->survivor_count + 1 : 0;
+    if (has_failed && job->signal == 0) {
+        job_describe_failure(job, error);
+        fail(sync, retry, job->is_overdue ? CLI_TIMED_OUT : job->code, error);
     }
-    if (job->code != CLI_OK || job->is_overdue) {
-        (void)error_set(&error, "the new files are not delivered: the check \"%.300s\" ",
-                        sync->remote->delivery.check);
-        job_describe_failure(job, &error);
-        fail(sync, &sync->update, job->is_overdue ? CLI_TIMED_OUT : job->code, &error);
-    } else {
+    return !has_failed && job->signal == 0;
+}
+
+static void finish_check(struct sync *sync)
+{
+    struct error error = {0};
+    target_dir_end_check(&sync->dir);
+    (void)error_set(&error, "the new files are not delivered: the check \"%.300s\" ",
+                    sync->remote->delivery.check);
+    if (has_job_succeeded(sync, &sync->update, &error)) {
         update(sync);
     }
 }
 
-/* A reload that has received a signal may exit with 0 without having done its work. */
 static void finish_reload(struct sync *sync)
 {
-    const struct child_job *job = &sync->job;
     struct error error = {0};
-    sync->state = IDLE;
-    if (job->signal != 0) {
+    (void)error_set(&error, "the reload \"%.300s\" ", sync->remote->child_argv[0]);
+    if (!has_job_succeeded(sync, &sync->reload, &error)) {
         return;
     }
-    if (job->code != CLI_OK || job->is_overdue) {
-        (void)error_set(&error, "the reload \"%.300s\" ", sync->remote->child_argv[0]);
-        job_describe_failure(job, &error);
-        fail(sync, &sync->reload, job->is_overdue ? CLI_TIMED_OUT : job->code, &error);
-    } else if (!target_dir_note_reload(&sync->dir, &error)) {
-        fail(sync, &sync->reload, CLI_IO_ERROR, &error);
-    } else {
-        sync->needs_reload = false;
-        retry_reset(&sync->reload, "the reload has succeeded");
+    sync->needs_reload = false;
+    retry_reset(&sync->reload, "the reload has succeeded");
+    if (!target_dir_note_reload(&sync->dir, &error)) {
+        fail_to_write(sync, &error);
     }
 }
 
 /*
  * Schedules an update when the mirror has a new copy. A change restarts the quiet period, so that a
- * burst of writes causes one reload. It also hastens the retry of a check, which may now pass.
+ * burst of writes causes one reload. It also hastens a retry, which may now succeed.
  */
 static void step_mirror(struct sync *sync)
 {
@@ -188,7 +209,8 @@ static void step_mirror(struct sync *sync)
         return;
     }
     sync->needs_update = true;
-    if (sync->mirror.is_changed && sync->remote->delivery.check != NULL) {
+    if (sync->mirror.is_changed &&
+        (sync->remote->delivery.check != NULL || sync->skipped.count > 0)) {
         retry_hasten(&sync->update);
     }
     if (sync->mirror.is_changed && sync->has_delivered) {
@@ -201,12 +223,11 @@ static void step_mirror(struct sync *sync)
     }
 }
 
-/*
- * An update waits for both the pause after a failure and the quiet period. UINT64_MAX: none is due.
- */
+/* An update waits for the pause after a failure, the quiet period and room for another version. */
 static uint64_t next_update_ms(const struct sync *sync)
 {
-    return sync->needs_update ? larger(sync->update.due_ms, sync->quiet_end_ms)
+    return sync->needs_update ? larger(larger(sync->update.due_ms, sync->quiet_end_ms),
+                                       sync->dir.next_ms)
                               : UINT64_MAX;
 }
 
@@ -278,7 +299,7 @@ static int run(struct sync *sync)
         }
         if (sync->remote->delivery.is_once && sync->mirror.has_copy &&
             !sync->needs_update && !sync->needs_reload) {
-            return sync->skipped.count > 0 ? CLI_CONFLICT : CLI_OK;
+            return CLI_OK;
         }
         (void)job_wait(&sync->job, -1, 0, wait_ms_of(sync));
     }
@@ -290,21 +311,6 @@ static void ignore_signal(int number)
     (void)number;
 }
 
-/* A refusal ends the command at its start. Other failures, such as a full disk, may pass. */
-static int claim_and_run(struct sync *sync)
-{
-    struct error error = {0};
-    if (!target_dir_claim(&sync->dir, &error)) {
-        if (sync->dir.is_refused) {
-            report_line("sync", "%s", error.text);
-            return CLI_UNUSABLE;
-        }
-        fail(sync, &sync->update, CLI_IO_ERROR, &error);
-    }
-    (void)sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = ignore_signal}, NULL);
-    return run(sync);
-}
-
 /* ---- arguments ---------------------------------------------------------------------- */
 
 const struct cli_option cli_sync_options[] = {
@@ -313,8 +319,15 @@ const struct cli_option cli_sync_options[] = {
     {"mode", "MODE", CLI_FIELD(struct remote, delivery.mode),
      "the permissions of the files, such as 644. Default: 600"},
     {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
-     "how long to retry the first read. Default: no limit,\n"
+     "how long to wait for the first keys. Default: no limit,\n"
      "or 0s with --once"},
+    {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
+     "remove the files if the prefix has no keys"},
+    {"skip-invalid", NULL, CLI_FIELD(struct remote, delivery.skips_invalid),
+     "deliver the other keys if some cannot be files"},
+    {"keep-credentials", NULL, CLI_FIELD(struct remote, delivery.keeps_credentials),
+     "let RELOAD and the check inherit CONSENS_TOKEN,\n"
+     "CONSENS_USER, CONSENS_PASSWORD and CONSENS_SECRET"},
     {"check", "COMMAND", CLI_FIELD(struct remote, delivery.check),
      "deliver new files only if this shell command succeeds;\n"
      "it finds them in $CONSENS_STAGED_DIR"},
@@ -362,12 +375,12 @@ static bool read_mode(const char *text, mode_t *out_mode)
 int cli_run_sync(struct remote *remote)
 {
     const struct delivery_options *options = &remote->delivery;
-    const struct retry retry = {.command = "sync", .pause_max_ms = PAUSE_MAX_MS};
-    struct sync sync = {.remote = remote,
-                        .reload_ms = DEFAULT_RELOAD_MS,
-                        .update = retry,
-                        .reload = retry,
-                        .code = CLI_CONTINUE};
+    struct sync sync = {
+        .remote = remote,
+        .reload_ms = DEFAULT_RELOAD_MS,
+        .update = {.command = "sync", .pause_max_ms = PAUSE_MAX_MS},
+        .reload = {.command = "sync", .pause_max_ms = RELOAD_PAUSE_MAX_MS},
+        .code = CLI_CONTINUE};
     struct error error = {0};
     if (!check_arguments(remote)) {
         return CLI_USAGE;
@@ -387,9 +400,15 @@ int cli_run_sync(struct remote *remote)
     if (code != CLI_OK) {
         return code;
     }
-    sync.skipped = (struct skipped){.command = "sync", .prefix = sync.mirror.prefix};
+    sync.skipped = (struct skipped){.command = "sync",
+                                    .prefix = sync.mirror.prefix,
+                                    .is_allowed = options->skips_invalid};
     job_open(&sync.job);
-    code = claim_and_run(&sync);
+    if (!target_dir_claim(&sync.dir, &error)) {
+        fail_to_write(&sync, &error);
+    }
+    (void)sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = ignore_signal}, NULL);
+    code = run(&sync);
     mirror_close(&sync.mirror);
     target_dir_fini(&sync.dir);
     skipped_fini(&sync.skipped);

@@ -1,396 +1,482 @@
-/*
- * target_dir.c - updates DIR for `consens sync`. DIR is a symbolic link to a numbered version in a
- * hidden sibling directory, the store, so that one rename() switches all files at once.
- */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
 
 #include "cli/deliver/target_dir.h"
 
-#include "cli/deliver/permissions.h"
-#include "cli/deliver/version_store.h"
+#include "base/clock.h"
+#include "base/extremes.h"
+#include "cli/console.h"
+#include "cli/deliver/old_layout.h"
 #include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
+#include <sys/file.h>
 #include <unistd.h>
 
-#define STORE_SUFFIX ".consens"
-
 enum {
-    LOCK_TRIES = 20, // a killed predecessor may still be exiting
-    LOCK_PAUSE_MS = 50,
-    ANYONE =
-        0755, // may pass the directories above a version, whose own mode then decides
+    ANYONE = 0755, // may pass the directories above DIR, whose own mode then decides
+    BLOCK_BYTES = 4096,
 };
-
-static bool fail(const struct target_dir *dir, int error, struct error *out_error)
-{
-    (void)error_set(out_error, "cannot write %s%s: %s", dir->parent_path, dir->name,
-                    files_strerror(error).text);
-    if (error == EBUSY || error == EACCES || error == EROFS) {
-        error_add(out_error, "; DIR is replaced as a whole, so choose one inside a "
-                             "writable directory or volume");
-    } else if (error == EPERM) {
-        error_add(out_error,
-                  "; DIR is replaced by a directory with the same permissions, so "
-                  "run as root, or as its owner and a member of its group");
-    }
-    return false;
-}
 
 static bool refuse(struct target_dir *dir, const char *reason, struct error *out_error)
 {
     dir->is_refused = true;
-    return error_set(out_error, "%s%s %s", dir->parent_path, dir->name, reason);
+    return error_set(out_error, "%s %s", dir->path, reason);
+}
+
+/* Always false. `error` is an errno, with the meanings of version.h and disk_tree.h. */
+static bool fail(struct target_dir *dir, int error, struct error *out_error)
+{
+    if (error == EWOULDBLOCK) {
+        return refuse(dir, "is in use by another \"consens sync\"; stop that one first",
+                      out_error);
+    }
+    if (error == ENOTDIR || error == ENOTEMPTY) {
+        return refuse(
+            dir,
+            "exists, and was not written by this command; move it away, or choose "
+            "a new or empty directory",
+            out_error);
+    }
+    if (error == EEXIST) {
+        (void)refuse(dir, "is not updated, because a key is in conflict with ",
+                     out_error);
+        error_add(out_error,
+                  "\"%.300s\", which this command has not made; move that away, or "
+                  "rename the key",
+                  dir->home.blocked);
+        console_sanitize(out_error->text);
+        return false;
+    }
+    (void)error_set(out_error, "cannot write %s: %s", dir->path,
+                    files_strerror(error).text);
+    if (error == EPERM) {
+        error_add(out_error,
+                  "; run as root, or as the user who ran this command first and a "
+                  "member of the directory's group, which its files get");
+    }
+    return false;
 }
 
 /* ---- claiming ----------------------------------------------------------------------- */
 
 bool target_dir_init(struct target_dir *dir, const char *path, struct error *out_error)
 {
-    *dir = (struct target_dir){.parent = -1, .store = -1, .lock = -1};
-    size_t end = strlen(path);
-    while (end > 0 && path[end - 1] == '/') {
-        end--;
+    *dir = (struct target_dir){.home = {.root = -1, .state = -1}, .lock = -1};
+    size_t bytes = strlen(path);
+    while (bytes > 0 && path[bytes - 1] == '/') {
+        bytes--;
     }
-    size_t start = end;
-    while (start > 0 && path[start - 1] != '/') {
-        start--;
+    if (bytes == 0 || bytes >= sizeof dir->path - NAME_MAX) {
+        return error_set(out_error, "the path of the directory is %s",
+                         bytes == 0 ? "empty or /" : "too long");
     }
-    struct cs_view name = view_of(path + start, end - start);
-    if (name.bytes == 0 || view_is_text(name, ".") || view_is_text(name, "..")) {
-        return error_set(out_error,
-                         "\"%s\" cannot be replaced; name a directory inside it", path);
-    }
-    if (name.bytes + sizeof STORE_SUFFIX > NAME_MAX || start >= PATH_MAX) {
-        return error_set(out_error, "the name of the directory is too long");
-    }
-    memcpy(dir->parent_path, path, start);
-    memcpy(dir->name, name.data, name.bytes);
-    dir->store_name[0] = '.';
-    memcpy(dir->store_name + 1, name.data, name.bytes);
-    memcpy(dir->store_name + 1 + name.bytes, STORE_SUFFIX, sizeof STORE_SUFFIX);
+    memcpy(dir->path, path, bytes);
     return true;
 }
 
 void target_dir_fini(struct target_dir *dir)
 {
     (void)close(dir->lock);
-    (void)close(dir->store);
-    (void)close(dir->parent);
-    dir->lock = dir->store = dir->parent = -1;
-    dir->is_durable = false;
+    (void)close(dir->home.state);
+    (void)close(dir->home.root);
+    dir->lock = dir->home.state = dir->home.root = -1;
 }
 
-/* Opens the parent, and creates it durably like mkdir -p. */
-static int open_parent(const struct target_dir *dir)
+/* Creates DIR durably, like mkdir -p. EEXIST: it was there. */
+static int make_path(const struct target_dir *dir)
 {
-    const int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
-    char path[PATH_MAX + sizeof ".."] = ".";
-    for (size_t i = 0; dir->parent_path[i] != '\0'; i++) {
-        path[i] = dir->parent_path[i];
-        path[i + 1] = '\0';
-        if (path[i] != '/' || access(path, F_OK) == 0) {
-            continue;
+    char path[PATH_MAX] = "";
+    int error = 0;
+    for (size_t i = 0; dir->path[i] != '\0' && (error == 0 || error == EEXIST); i++) {
+        path[i] = dir->path[i];
+        if (dir->path[i + 1] == '/' || dir->path[i + 1] == '\0') {
+            mode_t mode = dir->path[i + 1] == '/'
+                              ? ANYONE
+                              : disk_tree_directory_mode(dir->file_mode);
+            error = disk_tree_has(AT_FDCWD, path)
+                        ? EEXIST
+                        : disk_tree_make_directory(AT_FDCWD, path, mode);
+            error = error == 0 ? files_sync_parent(path) : error;
         }
-        errno = disk_tree_make_directory(AT_FDCWD, path, ANYONE);
-        if (errno != 0 && errno != EEXIST) {
-            return -1;
-        }
-        memcpy(path + i + 1, "..", sizeof "..");
-        int above = open(path, flags);
-        (void)fsync(above);
-        (void)close(above);
-        path[i + 1] = '\0';
     }
-    return open(path, flags);
+    return error;
 }
 
-static void count_name(void *context, const char *name)
+static int refuse_entry(void *context, const struct disk_tree_entry *entry)
 {
-    (void)name;
-    ++*(size_t *)context;
+    (void)context;
+    return strcmp(entry->name, "lost+found") == 0 ? 0 : ENOTEMPTY;
 }
 
-/* *out_number is the version to which DIR points, or 0 if DIR is missing or an empty directory. */
-static bool
-find_current(struct target_dir *dir, uint64_t *out_number, struct error *out_error)
+static int note_mode(const struct target_dir *dir)
 {
-    char link[PATH_MAX] = "";
-    size_t bytes = strlen(dir->store_name);
-    size_t count = 0;
-    *out_number = 0;
-    if (readlinkat(dir->parent, dir->name, link, sizeof link - 1) < 0) {
-        if (errno != EINVAL) {
-            return errno == ENOENT || fail(dir, errno, out_error);
-        }
-        if (version_store_list_names(dir->parent, dir->name, count_name, &count) &&
-            count == 0) {
-            return true;
-        }
-    } else if (strncmp(link, dir->store_name, bytes) == 0 && link[bytes] == '/') {
-        *out_number = version_store_number_of(link + bytes + 1, "");
-    }
-    return *out_number != 0 ||
-           refuse(dir,
-                  "exists, and was not written by this command; move it away, or choose "
-                  "a new or empty directory",
-                  out_error);
+    uint8_t mode[4];
+    store_u32(mode, disk_tree_directory_mode(dir->file_mode));
+    return disk_tree_write_note(dir->home.state, "mode", view_of(mode, sizeof mode));
 }
 
-/* A lock of fcntl() is not inherited by the subreaper of a reload. */
-static bool lock_store(struct target_dir *dir, struct error *out_error)
+static int open_directory(struct target_dir *dir)
 {
-    const struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    dir->lock =
-        openat(dir->store, "lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (dir->lock < 0) {
-        return fail(dir, errno, out_error);
+    struct version_home *home = &dir->home;
+    int made = make_path(dir);
+    if (made != 0 && made != EEXIST) {
+        return made;
     }
-    for (int i = 0; i < LOCK_TRIES; i++) {
-        if (fcntl(dir->lock, F_SETLK, &all) == 0) {
-            return true;
-        }
-        if (errno != EAGAIN && errno != EACCES) {
-            return fail(dir, errno, out_error);
-        }
-        (void)poll(NULL, 0, LOCK_PAUSE_MS);
+    home->root = disk_tree_open(AT_FDCWD, dir->path);
+    if (home->root < 0) {
+        return errno;
     }
-    return refuse(dir, "is in use by another \"consens sync\"; stop that one first",
-                  out_error);
-}
-
-static bool open_store(struct target_dir *dir, struct error *out_error)
-{
-    uint64_t current = 0;
-    struct stat status;
-    dir->parent = open_parent(dir);
-    if (dir->parent < 0) {
-        return fail(dir, errno, out_error);
-    }
-    if (!find_current(dir, &current, out_error)) {
-        return false;
-    }
-    int error = disk_tree_make_directory(dir->parent, dir->store_name, ANYONE);
-    if (error != 0 && error != EEXIST) {
-        return fail(dir, error, out_error);
-    }
-    if (fstatat(dir->parent, dir->store_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-        (!S_ISDIR(status.st_mode) || status.st_uid != geteuid())) {
-        (void)refuse(dir, "needs the directory ", out_error);
-        error_add(out_error,
-                  "%s beside it, which is another user's or no directory; run as its "
-                  "owner, or move it away",
-                  dir->store_name);
-        return false;
-    }
-    dir->store = disk_tree_open(dir->parent, dir->store_name);
-    if (dir->store >= 0 && error == 0 &&
-        faccessat(dir->parent, dir->name, F_OK, 0) == 0) {
-        permissions_admit_all(dir->store); // the permissions of DIR decide
-    }
-    return dir->store >= 0 ? lock_store(dir, out_error) : fail(dir, errno, out_error);
+    int error =
+        disk_tree_has(home->root, VERSION_STATE)
+            ? 0
+            : disk_tree_walk(home->root, -1,
+                             &(struct disk_tree_visitor){refuse_entry, NULL, NULL});
+    error = error == 0 ? version_open_state(home) : error;
+    error = error == 0 ? disk_tree_lock(home->state, &dir->lock) : error;
+    return error == 0 && made == 0 ? note_mode(dir) : error;
 }
 
 /* False also if the lock's file was deleted or moved, perhaps with its directories. */
 static bool is_locked(const struct target_dir *dir)
 {
-    char path[PATH_MAX + NAME_MAX + sizeof "/lock"];
+    char path[PATH_MAX + sizeof "/" VERSION_STATE "/lock"];
     struct stat held;
     struct stat named;
-    (void)snprintf(path, sizeof path, "%s%s/lock", dir->parent_path, dir->store_name);
+    (void)snprintf(path, sizeof path, "%s/" VERSION_STATE "/lock", dir->path);
     return dir->lock >= 0 && fstat(dir->lock, &held) == 0 && stat(path, &named) == 0 &&
            held.st_dev == named.st_dev && held.st_ino == named.st_ino;
 }
 
-bool target_dir_claim(struct target_dir *dir, struct error *out_error)
+/* Takes the lock unless it is held. `tree` is NULL before the first read. */
+static int claim(struct target_dir *dir, const struct tree *tree)
 {
     dir->is_refused = false;
     if (is_locked(dir)) {
-        return true;
+        return 0;
     }
     target_dir_fini(dir);
-    bool is_open = open_store(dir, out_error);
-    if (!is_open) {
+    if (tree == NULL &&
+        (old_layout_exists(dir->path) || !disk_tree_has(AT_FDCWD, dir->path))) {
+        return 0;
+    }
+    int error = tree != NULL ? old_layout_convert(dir->path, tree, dir->file_mode) : 0;
+    error = error == 0 ? open_directory(dir) : error;
+    if (error != 0) {
         target_dir_fini(dir);
     }
-    return is_open;
+    return error;
+}
+
+bool target_dir_claim(struct target_dir *dir, struct error *out_error)
+{
+    int error = claim(dir, NULL);
+    return error == 0 || fail(dir, error, out_error);
+}
+
+/* ---- after a switch ----------------------------------------------------------------- */
+
+struct update {
+    struct target_dir *dir;
+    struct version current;
+    struct version old; // while a switch is finished
+    uint64_t old_max;   // the number of replaced versions that may stay
+    bool is_changed;    // the keys differ from those of `current`
+};
+
+static int
+replace_link(const struct version_home *home, const char *name, const char *text)
+{
+    (void)unlinkat(home->state, "link", 0);
+    return symlinkat(text, home->state, "link") == 0 &&
+                   renameat(home->state, "link", home->root, name) == 0
+               ? 0
+               : errno;
+}
+
+/* The link of a changed file is made anew, which ends a local edit and tells a watcher the name. */
+static int link_name(void *context, const struct disk_tree_entry *entry)
+{
+    const struct update *update = context;
+    const struct version_home *home = &update->dir->home;
+    const struct tree_digest *old =
+        tree_manifest_find(&update->old.manifest, entry->path);
+    const struct tree_digest *new =
+        tree_manifest_find(&update->current.manifest, entry->path);
+    bool is_due = !disk_tree_has(home->root, entry->name) ||
+                  (old != NULL && new != NULL && !tree_digest_equals(old, new));
+    return is_due ? replace_link(home, entry->name, version_link_to(entry->name).text)
+                  : 0;
+}
+
+/* Removes the link of a deleted key, or the local edit that has replaced it. */
+static int unlink_name(void *context, const struct disk_tree_entry *entry)
+{
+    const struct update *update = context;
+    bool is_due = !S_ISDIR(entry->status.st_mode) &&
+                  !disk_tree_has(update->current.root, entry->name) &&
+                  (tree_manifest_find(&update->old.manifest, entry->path) != NULL ||
+                   version_is_linked(&update->dir->home, entry->name));
+    return is_due && unlinkat(entry->parent, entry->name, 0) != 0 ? errno : 0;
+}
+
+/* Does all that follows the rename() of a switch, unless that is done. Each step may be repeated. */
+static int finish_switch(struct update *update)
+{
+    struct version_home *home = &update->dir->home;
+    const struct version *current = &update->current;
+    uint64_t last = current->number - 1;
+    if (current->root < 0 || !disk_tree_has(home->state, version_name_of(last).text)) {
+        return 0;
+    }
+    version_open(home, last, &update->old);
+    int error = version_hand_over(home, &update->old, current);
+    error = error == 0
+                ? disk_tree_walk(current->root, -1,
+                                 &(struct disk_tree_visitor){link_name, NULL, update})
+                : error;
+    error = error == 0
+                ? disk_tree_walk(home->root, -1,
+                                 &(struct disk_tree_visitor){unlink_name, NULL, update})
+                : error;
+    error = error == 0 && fsync(home->root) != 0 ? errno : error;
+    for (uint64_t number = minus(last, TARGET_DIR_OLD_MAX); number <= last && error == 0;
+         number++) {
+        version_wake_watchers(home, number, &update->old, current);
+    }
+    if (error == 0 && unlinkat(home->state, version_name_of(last).text, 0) != 0) {
+        error = errno;
+    }
+    version_close(&update->old);
+    return error;
+}
+
+/* A reader can keep a version with flock(). One that was never published is removed at once. */
+static int prune_name(void *context, const struct disk_tree_entry *entry)
+{
+    const struct update *update = context;
+    uint64_t number = version_number_of(entry->name, "..v");
+    uint64_t current = update->current.number;
+    bool is_due =
+        number != 0 && number != current &&
+        (number > current || number + update->old_max < current ||
+         llabs(clock_wall_s() - entry->status.st_mtime) > TARGET_DIR_KEEP_MS / 1000);
+    int root = is_due ? disk_tree_open(entry->parent, entry->name) : -1;
+    int error = 0;
+    if (root >= 0 && (flock(root, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)) {
+        error = disk_tree_discard(entry->parent, entry->name);
+    }
+    (void)close(root);
+    return error == ENOTEMPTY
+               ? 0
+               : error; // a process writes there; the next update tries again
+}
+
+static int prune(struct update *update)
+{
+    return disk_tree_walk(update->dir->home.root, -1,
+                          &(struct disk_tree_visitor){prune_name, NULL, update});
+}
+
+/* ---- the present state -------------------------------------------------------------- */
+
+static uint64_t count_old_versions(const struct tree *tree)
+{
+    uint64_t bytes = BLOCK_BYTES;
+    for (size_t i = 0; i < tree->count; i++) {
+        bytes += BLOCK_BYTES + tree->nodes[i].content.bytes;
+    }
+    return larger(TARGET_DIR_OLD_MIN,
+                  smaller(TARGET_DIR_BUDGET_BYTES / bytes, TARGET_DIR_OLD_MAX));
+}
+
+/* DIR follows --mode for as long as it has the mode that this command gave it. */
+static int follow_mode(const struct target_dir *dir)
+{
+    mode_t wanted = disk_tree_directory_mode(dir->file_mode);
+    struct cs_buffer note = {0};
+    struct stat status;
+    bool is_due = disk_tree_read_file(dir->home.state, "mode", 4, &note) &&
+                  note.bytes == 4 && fstat(dir->home.root, &status) == 0 &&
+                  load_u32(note.data) == (status.st_mode & ACCESSPERMS) &&
+                  load_u32(note.data) != wanted;
+    buffer_fini(&note);
+    if (!is_due) {
+        return 0;
+    }
+    return fchmod(dir->home.root, wanted | (status.st_mode & (S_ISGID | S_ISVTX))) == 0
+               ? note_mode(dir)
+               : errno;
+}
+
+/* Brings DIR into a settled state. Call version_close() on `current`, also after a failure. */
+static int
+begin_update(struct target_dir *dir, const struct tree *tree, struct update *out)
+{
+    struct version_name link = {""};
+    *out = (struct update){.dir = dir,
+                           .current = {.root = -1},
+                           .old_max = count_old_versions(tree)};
+    int error = claim(dir, tree);
+    error = error == 0 ? follow_mode(dir) : error;
+    error = error == 0 ? version_read_rights(&dir->home, dir->file_mode) : error;
+    if (error != 0) {
+        return error;
+    }
+    if (readlinkat(dir->home.root, VERSION_LINK, link.text, sizeof link.text - 1) < 0 &&
+        errno != ENOENT) {
+        return errno;
+    }
+    target_dir_end_check(dir);
+    version_open(&dir->home, version_number_of(link.text, "..v"), &out->current);
+    out->is_changed =
+        out->current.number == 0 || view_compare(view_of_buffer(&out->current.manifest),
+                                                 view_of_buffer(&tree->manifest)) != 0;
+    error = finish_switch(out);
+    return error == 0 ? prune(out) : error;
+}
+
+/*
+ * Looks at the place of each key. Reports the local edits, which stay, and sets *out_is_missing if
+ * something was deleted. EEXIST: another program has made a top-level name.
+ */
+static int
+survey(const struct update *update, const struct tree *tree, bool *out_is_missing)
+{
+    struct target_dir *dir = update->dir;
+    struct error edited = {0};
+    char *path = dir->home.blocked;
+    size_t edit_count = 0;
+    for (size_t i = 0; i < tree->count; i++) {
+        const struct tree_node *node = &tree->nodes[i];
+        const struct tree_digest *old =
+            tree_manifest_find(&update->current.manifest, node->path);
+        struct stat status;
+        (void)snprintf(path, PATH_MAX, "%.*s", (int)node->path.bytes,
+                       (const char *)node->path.data);
+        bool is_unlinked =
+            strchr(path, '/') == NULL && !version_is_linked(&dir->home, path);
+        int parent = is_unlinked ? dir->home.root : update->current.root;
+        if (fstatat(parent, path, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+            *out_is_missing = true;
+        } else if (is_unlinked &&
+                   (old == NULL || node->is_directory || S_ISDIR(status.st_mode))) {
+            return EEXIST;
+        } else if (tree_digest_equals(old, &node->digest)) {
+            const struct tree_digest found = disk_tree_digest(parent, path, node->path);
+            if (!tree_digest_equals(&found, old) && edit_count++ == 0) {
+                (void)error_set(&edited, "%s/%s", dir->path, path);
+            }
+        }
+    }
+    if (edit_count > dir->edit_count) {
+        console_sanitize(edited.text);
+        report_line(
+            "sync",
+            "%zu of the files have local edits, such as %s; an edit stays until its "
+            "key changes or you delete the file",
+            edit_count, edited.text);
+    }
+    dir->edit_count = edit_count;
+    return 0;
 }
 
 /* ---- a new version ------------------------------------------------------------------ */
 
-static void discard_unfinished(const struct target_dir *dir)
+/* Makes the next version and its notes durable, without a change that a reader could see. */
+static int prepare(const struct update *update, const struct tree *tree)
 {
-    disk_tree_discard_stage(dir->store);
-    disk_tree_discard(dir->store, "check");
-    (void)unlinkat(dir->store, "link", 0);
-}
-
-/* Writes the version, its notes, and `link`. */
-static int write_version(const struct target_dir *dir,
-                         uint64_t number,
-                         const struct tree *tree,
-                         const struct disk_tree_base *base)
-{
-    char link[NAME_MAX + 1 + sizeof(struct version_store_name)];
-    struct version_store_name name = version_store_name_of(number, "");
-    (void)snprintf(link, sizeof link, "%s/%s", dir->store_name, name.text);
-    int error = disk_tree_stage(dir->store, tree, dir->file_mode, base);
-    if (error == 0) {
-        error = version_store_write_note(
-            dir, version_store_name_of(number, VERSION_STORE_MANIFEST).text,
-            view_of_buffer(&tree->manifest));
-    }
-    int root = disk_tree_open(dir->store, DISK_TREE_STAGED);
-    error = error == 0 ? version_store_write_origin(dir, number, root, base->is_model)
-                       : error;
-    (void)close(root);
+    struct version_home *home = &update->dir->home;
+    const struct version next = {.number = update->current.number + 1,
+                                 .manifest = tree->manifest,
+                                 .permissions = home->permissions};
+    int error = version_stage(home, tree, &update->current);
     if (error == 0 &&
-        (symlinkat(link, dir->store, "link") != 0 ||
-         renameat(dir->store, DISK_TREE_STAGED, dir->store, name.text) != 0)) {
+        update->current.number == 0) { // the first switch must be finished too
+        error = version_write_manifest(home, &update->current);
+    }
+    error = error == 0 ? version_write_manifest(home, &next) : error;
+    if (error == 0 && update->is_changed && update->dir->has_reload) {
+        error = disk_tree_write_note(home->state, "reload", view_of_text(""));
+    }
+    if (error == 0 && (renameat(home->state, VERSION_STAGED, home->root,
+                                version_name_of(next.number).text) != 0 ||
+                       fsync(home->state) != 0 || fsync(home->root) != 0)) {
         error = errno;
     }
+    version_discard_stage(home);
     return error;
 }
 
-/*
- * Makes the new version durable before the link points to it. Stamps the old version's manifest,
- * from which its expiry counts, or removes an empty DIR, which a link cannot replace. EAGAIN: the
- * switch would undo a change of permissions that was made meanwhile.
- */
-static int prepare_switch(const struct target_dir *dir,
-                          const struct version_store_present *present)
+/* If the disk is full, removes the old versions before they expire. True: try again. */
+static bool make_room(struct update *update, int error)
 {
-    uint64_t permissions = 0;
-    if (fsync(dir->store) != 0) {
-        return errno;
+    if (error != ENOSPC && error != EDQUOT) {
+        return false;
     }
-    if (permissions_digest(present->base.root, &permissions) == 0 &&
-        permissions != present->permissions) {
-        return EAGAIN;
-    }
-    if (present->number != 0) {
-        (void)utimensat(
-            dir->store,
-            version_store_name_of(present->number, VERSION_STORE_MANIFEST).text, NULL, 0);
-    } else if (unlinkat(dir->parent, dir->name, AT_REMOVEDIR) != 0 && errno != ENOENT) {
-        return errno; // DIR is no longer empty, or is a mount point
-    }
-    return 0;
+    update->old_max = 0;
+    return prune(update) == 0;
 }
 
-/* Replaces the present version by the one after the highest. */
-static int publish(struct target_dir *dir,
-                   const struct tree *tree,
-                   const struct version_store_present *present)
-{
-    uint64_t next = present->highest + 1;
-    bool is_needed = false;
-    int error = write_version(dir, next, tree, &present->base);
-    if (error == 0 && present->is_changed && dir->has_reload) {
-        error = version_store_write_note(dir, "reload", view_of_text(""));
-    }
-    error = error == 0 ? prepare_switch(dir, present) : error;
-    if (error == 0) {
-        dir->is_durable = false;
-        error = renameat(dir->store, "link", dir->parent, dir->name) == 0 ? 0 : errno;
-        // Without DIR, only the first version still has the administrator's permissions.
-        is_needed = error == 0 || present->highest == 0;
-    }
-    discard_unfinished(dir);
-    if (!is_needed) {
-        version_store_remove_version(dir, next);
-    }
-    return error;
-}
-
-static void report_repair(const struct target_dir *dir,
-                          uint64_t number,
-                          struct disk_tree_survey survey)
-{
-    if (survey.has_foreign) {
-        report_line("sync",
-                    "%s%s was changed locally, and is restored; the changed and "
-                    "added files stay in %s%s/%s",
-                    dir->parent_path, dir->name, dir->parent_path, dir->store_name,
-                    version_store_name_of(number, "").text);
-    } else if (!survey.is_intact || survey.has_other_mode) {
-        report_line("sync", "%s%s had missing files or other modes, and is written anew",
-                    dir->parent_path, dir->name);
-    }
-}
-
-/* The administrator's permissions of DIR prevail, and may exclude readers that --mode admits. */
+/* The administrator's mode of DIR prevails, and may exclude readers that --mode admits. */
 static void warn_of_excluded(const struct target_dir *dir)
 {
-    struct stat own;
-    struct stat parent;
-    if (fstatat(dir->parent, dir->name, &own, 0) != 0 ||
-        fstat(dir->parent, &parent) != 0) {
-        return;
-    }
-    mode_t wanted = disk_tree_directory_mode(dir->file_mode);
-    mode_t missing = wanted & ~own.st_mode & (S_IXGRP | S_IXOTH);
+    struct stat status;
+    mode_t wanted = disk_tree_directory_mode(dir->file_mode) & (S_IXGRP | S_IXOTH);
+    mode_t missing = fstat(dir->home.root, &status) == 0 ? wanted & ~status.st_mode : 0;
     if (missing != 0) {
-        report_line("sync",
-                    "warning: %s%s keeps its mode %o, which excludes readers that --mode "
-                    "%o admits; to admit them, run chmod %s+rx on it",
-                    dir->parent_path, dir->name, (unsigned)own.st_mode & 0777u,
-                    (unsigned)dir->file_mode,
-                    missing == S_IXGRP   ? "g"
-                    : missing == S_IXOTH ? "o"
-                                         : "go");
+        report_line(
+            "sync",
+            "warning: %s keeps its mode %o, which excludes readers that --mode %o "
+            "admits; to admit them, run chmod %s%s+rx on it",
+            dir->path, (unsigned)status.st_mode & ACCESSPERMS, (unsigned)dir->file_mode,
+            (missing & S_IXGRP) != 0 ? "g" : "", (missing & S_IXOTH) != 0 ? "o" : "");
     }
-    // Without a setgid parent, a group other than root's was probably chosen on purpose.
+}
+
+/* Without a setgid parent, a group other than root's was probably chosen on purpose. */
+static void warn_of_group(const struct target_dir *dir)
+{
+    struct stat parent = {0};
+    (void)fstatat(dir->home.root, "..", &parent, 0);
     bool is_inherited = (parent.st_mode & S_ISGID) != 0;
-    gid_t group = is_inherited ? parent.st_gid : getegid();
-    if ((dir->file_mode & (S_IRGRP | S_IROTH)) == S_IRGRP && own.st_gid != group &&
-        (is_inherited || own.st_gid == 0)) {
+    gid_t own = dir->home.rights.group;
+    gid_t wanted = is_inherited ? parent.st_gid : getegid();
+    if ((dir->file_mode & (S_IRGRP | S_IROTH)) == S_IRGRP && own != wanted &&
+        (is_inherited || own == 0)) {
         report_line("sync",
-                    "warning: %s%s keeps its group %u, so --mode %o does not admit the "
-                    "group %u of %s; to admit it, run chgrp %u on the directory",
-                    dir->parent_path, dir->name, (unsigned)own.st_gid,
-                    (unsigned)dir->file_mode, (unsigned)group,
-                    is_inherited ? "the parent" : "this command", (unsigned)group);
+                    "warning: %s keeps its group %u, which its files get; to admit the "
+                    "group of %s, run chgrp %u on it",
+                    dir->path, (unsigned)own,
+                    is_inherited ? "its parent" : "this command", (unsigned)wanted);
     }
 }
 
-/* Publishes a version, unless that of *number equals the tree. */
-static int make_equal(struct target_dir *dir,
-                      const struct tree *tree,
-                      uint64_t *number,
-                      bool *out_is_changed)
+static int publish(struct update *update, const struct tree *tree)
 {
-    struct version_store_present present;
-    int error = version_store_open_present(dir, *number, tree, &present);
-    bool is_outdated = present.survey.has_other_mode || present.has_other_permissions;
-    if (present.survey.is_intact && !is_outdated) {
-        present.base.manifest = view_of_buffer(&present.manifest);
+    struct target_dir *dir = update->dir;
+    uint64_t next = update->current.number + 1;
+    uint64_t pause_ms = TARGET_DIR_KEEP_MS / update->old_max;
+    int error = prepare(update, tree);
+    error = make_room(update, error) ? prepare(update, tree) : error;
+    error = error == 0
+                ? replace_link(&dir->home, VERSION_LINK, version_name_of(next).text)
+                : error;
+    if (error != 0) {
+        return error;
     }
-    *out_is_changed = present.is_changed;
-    if (error == 0 && (present.is_changed || present.survey.has_foreign || is_outdated)) {
-        error = publish(dir, tree, &present);
-        *number = error == 0 ? present.highest + 1 : *number;
-    }
-    if (error == 0 && present.number != 0) {
-        report_repair(dir, present.number, present.survey);
-    }
-    if (error == 0 && is_outdated && present.base.is_model) {
+    if (update->current.permissions != dir->home.permissions) {
+        update->old_max = 0; // they hold the same secrets, perhaps for more readers
         warn_of_excluded(dir);
+        warn_of_group(dir);
     }
-    version_store_close_present(&present);
-    return error;
-}
-
-/* If `error` means a full disk, removes the old versions before they expire. True: try again. */
-static bool make_room(struct target_dir *dir, uint64_t current, int error)
-{
-    return (error == ENOSPC || error == EDQUOT) &&
-           version_store_prune(dir, current, 0) == 0;
+    dir->next_ms = clock_now_ms() + pause_ms;
+    version_close(&update->current);
+    version_open(&dir->home, next, &update->current);
+    error = finish_switch(update);
+    return error == 0 ? prune(update) : error;
 }
 
 bool target_dir_update(struct target_dir *dir,
@@ -398,80 +484,68 @@ bool target_dir_update(struct target_dir *dir,
                        bool *out_is_changed,
                        struct error *out_error)
 {
-    uint64_t number = 0;
-    if (!target_dir_claim(dir, out_error) || !find_current(dir, &number, out_error)) {
-        return false;
+    struct update update;
+    bool is_missing = false;
+    int error = begin_update(dir, tree, &update);
+    error = error == 0 ? survey(&update, tree, &is_missing) : error;
+    if (error == 0 && (update.is_changed || is_missing ||
+                       update.current.permissions != dir->home.permissions)) {
+        error = publish(&update, tree);
     }
-    discard_unfinished(dir);
-    int error = make_equal(dir, tree, &number, out_is_changed);
-    if (error == EAGAIN || make_room(dir, number, error)) {
-        error = make_equal(dir, tree, &number, out_is_changed);
+    if (error == 0 && is_missing && !update.is_changed) {
+        report_line("sync", "%s had missing files, which are written anew", dir->path);
     }
-    error = error == 0 ? version_store_prune(dir, number, TARGET_DIR_KEEP_S) : error;
+    *out_is_changed = update.is_changed;
+    version_close(&update.current);
     return error == 0 || fail(dir, error, out_error);
 }
 
-/*
- * Writes a disposable copy of the tree for --check; `out_path` stays empty if DIR has these files.
- * The copy shares no file with DIR, so a check that writes to it does no harm.
- */
-static int write_check(const struct target_dir *dir,
-                       uint64_t current,
-                       const struct tree *tree,
-                       char out_path[PATH_MAX])
+/* The copy shares no file with DIR, so a check that writes to it does no harm. */
+static int
+write_check(struct target_dir *dir, const struct tree *tree, char out_path[PATH_MAX])
 {
-    char path[PATH_MAX + NAME_MAX + sizeof "/check"];
-    struct version_store_present present;
-    (void)snprintf(path, sizeof path, "%s%s/check", dir->parent_path, dir->store_name);
-    discard_unfinished(dir);
-    out_path[0] = '\0';
-    int error = version_store_open_present(dir, current, tree, &present);
-    if (error == 0 && present.is_changed) {
-        error = disk_tree_stage(dir->store, tree, dir->file_mode, &present.base);
-        if (error == 0 &&
-            (renameat(dir->store, DISK_TREE_STAGED, dir->store, "check") != 0 ||
-             realpath(path, out_path) == NULL)) {
-            error = errno;
-        }
-        disk_tree_discard_stage(dir->store);
+    char path[PATH_MAX + sizeof "/" VERSION_STATE "/check"];
+    (void)snprintf(path, sizeof path, "%s/" VERSION_STATE "/check", dir->path);
+    int error = version_stage(&dir->home, tree, &(struct version){.root = -1});
+    if (error == 0 &&
+        (renameat(dir->home.state, VERSION_STAGED, dir->home.state, "check") != 0 ||
+         realpath(path, out_path) == NULL)) {
+        error = errno;
     }
-    version_store_close_present(&present);
+    version_discard_stage(&dir->home);
     return error;
 }
 
-/* Lets the command of --check inspect the new files at `out_path` while DIR stays unchanged. */
 bool target_dir_begin_check(struct target_dir *dir,
                             const struct tree *tree,
                             char out_path[PATH_MAX],
                             struct error *out_error)
 {
-    uint64_t number = 0;
-    if (!target_dir_claim(dir, out_error) || !find_current(dir, &number, out_error)) {
-        return false;
+    struct update update;
+    out_path[0] = '\0';
+    int error = begin_update(dir, tree, &update);
+    if (error == 0 && update.is_changed) {
+        error = write_check(dir, tree, out_path);
+        error = make_room(&update, error) ? write_check(dir, tree, out_path) : error;
     }
-    (void)version_store_prune(dir, number,
-                              TARGET_DIR_KEEP_S); // no update does it while checks fail
-    int error = write_check(dir, number, tree, out_path);
-    if (make_room(dir, number, error)) {
-        error = write_check(dir, number, tree, out_path);
-    }
+    version_close(&update.current);
     return error == 0 || fail(dir, error, out_error);
 }
 
-/* Removes the trial copy of the files once the user's check command has seen it. */
 void target_dir_end_check(const struct target_dir *dir)
 {
-    discard_unfinished(dir);
+    (void)disk_tree_discard(dir->home.state, "check");
 }
 
 bool target_dir_needs_reload(const struct target_dir *dir)
 {
-    return dir->has_reload && faccessat(dir->store, "reload", F_OK, 0) == 0;
+    return dir->has_reload && disk_tree_has(dir->home.state, "reload");
 }
 
-bool target_dir_note_reload(const struct target_dir *dir, struct error *out_error)
+bool target_dir_note_reload(struct target_dir *dir, struct error *out_error)
 {
+    int state = dir->home.state;
     bool is_noted =
-        unlinkat(dir->store, "reload", 0) == 0 ? fsync(dir->store) == 0 : errno == ENOENT;
+        unlinkat(state, "reload", 0) == 0 ? fsync(state) == 0 : errno == ENOENT;
     return is_noted || fail(dir, errno, out_error);
 }

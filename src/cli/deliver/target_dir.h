@@ -1,71 +1,68 @@
 /*
- * target_dir.h - the directory of `consens sync`. DIR is a symbolic link into a sibling:
+ * target_dir.h - the directory of `consens sync`. It has the layout of kubelet's volumes, which
+ * programs that watch their files know. DIR is a real directory, and is never replaced:
  *
- *   NAME -> .NAME.consens/v7
- *   .NAME.consens/lock           locked by the running command
- *                 v6, v7         versions (disk_tree.h), which never change
- *                 v7.manifest    the files that were written there (tree.h); when the version is
- *                                replaced, its modification time is set
- *                 v7.origin      8 bytes: the digest of the permissions that v7 had at first;
- *                                4 bytes: the mode that --mode gave it, or 0 if they were copied
- *                 check          a disposable version for --check
- *                 reload         exists from before a switch until its reload has succeeded
- *                 new, link      unfinished; the next update replaces them
+ *   NAME -> ..data/NAME   for each top-level name
+ *   ..data -> ..v7        one rename() switches all files
+ *   ..v6, ..v7            versions (version.h). The time of a replaced one is that of the switch.
+ *   ..sync/lock           locked by the running command
+ *          ..v7           the manifest. That of ..v6 exists until the switch from it is finished.
+ *          reload         exists from before a switch until its reload has succeeded
+ *          mode           4 bytes: the mode that --mode gave DIR, if the command has created it
+ *          check          a disposable version for --check
+ *          new, link      unfinished; the next update replaces them
  *
- * A version, its manifest and `reload` are durable before one rename() switches the link. A crash
- * therefore leaves the old or the new version, and never loses a reload.
- *
- * Once an administrator has made DIR or changed its permissions, each version copies them from its
- * predecessor. Until then they follow from --mode.
+ * A version, its manifest and `reload` are durable before the switch, and the next update finishes
+ * a switch that was interrupted. A crash therefore leaves the old or the new version, and never
+ * loses a reload. Any other name belongs to another program, and is left alone.
  *
  * Thread: main only.
  */
 #ifndef CONSENS_CLI_DELIVER_TARGET_DIR_H
 #define CONSENS_CLI_DELIVER_TARGET_DIR_H
 
-#include "cli/deliver/tree.h"
-
-#include <limits.h>
-#include <sys/types.h>
+#include "cli/deliver/version.h"
 
 enum {
-    TARGET_DIR_KEEP_S = 60, // a replaced version stays for its readers
-    TARGET_DIR_VERSIONS_MAX = 256,
+    TARGET_DIR_KEEP_MS = 10 * 1000, // a replaced version stays for its readers
+    // The replaced versions are as many as fit into the budget, within these limits.
+    TARGET_DIR_BUDGET_BYTES = 16 * 1024 * 1024,
+    TARGET_DIR_OLD_MIN = 4,
+    TARGET_DIR_OLD_MAX = 32,
 };
 
 struct target_dir {
     mode_t file_mode;
     bool has_reload;
-    bool is_refused; // the last failure: DIR belongs to the user or to another process
+    bool is_refused; // the last failure: DIR, or a name in it, is another program's
+    uint64_t
+        next_ms; // an earlier update would shorten the life of a version; clock_now_ms()
     // Private:
-    char parent_path[PATH_MAX]; // empty, or with a trailing slash
-    char name[NAME_MAX + 1];
-    char store_name[NAME_MAX + 1];
-    int parent; // these three are -1 until the lock is held
-    int store;
+    char path[PATH_MAX];
+    struct version_home home; // its files and `lock` are -1 until the lock is held
     int lock;
-    bool is_durable; // the link is known to be on disk
+    size_t edit_count; // as last reported
 };
 
 /* Only checks the form of the path. */
 bool target_dir_init(struct target_dir *dir, const char *path, struct error *out_error);
-/* Takes the lock unless it is held, and checks that DIR may be replaced. DIR stays as it is. */
+/* If DIR is a directory, takes its lock, and checks that it is empty or this command's. */
 bool target_dir_claim(struct target_dir *dir, struct error *out_error);
-/* Makes DIR equal to the tree, durably, and removes expired versions. *out_is_changed: the content
- * of a file, or the set of files, is new. */
+/* Delivers the tree, durably, and removes expired versions. *out_is_changed: the keys differ from
+ * those of the last delivery. */
 bool target_dir_update(struct target_dir *dir,
                        const struct tree *tree,
                        bool *out_is_changed,
                        struct error *out_error);
-/* Writes the tree beside DIR, with the permissions that it would have there, and gives its absolute
- * path. The path is empty if DIR has these files already. */
+/* Writes a copy of the tree, with the permissions that it would have in DIR, and gives its absolute
+ * path. The path is empty if these keys were delivered last. */
 bool target_dir_begin_check(struct target_dir *dir,
                             const struct tree *tree,
                             char out_path[PATH_MAX],
                             struct error *out_error);
 void target_dir_end_check(const struct target_dir *dir);
 bool target_dir_needs_reload(const struct target_dir *dir);
-bool target_dir_note_reload(const struct target_dir *dir, struct error *out_error);
+bool target_dir_note_reload(struct target_dir *dir, struct error *out_error);
 void target_dir_fini(struct target_dir *dir);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/digest.h"
 #include "base/text.h"
 
+#include <stddef.h>
 #include <stdlib.h>
 
 static struct tree_digest pack_digest(struct cs_digest digest)
@@ -24,30 +25,48 @@ struct tree_digest tree_digest_directory(struct cs_view path)
     return pack_digest(digest_128(path.data, path.bytes, 0));
 }
 
-static int compare_digests(const void *left, const void *right)
+bool tree_digest_equals(const struct tree_digest *left, const struct tree_digest *right)
 {
-    return memcmp(left, right, TREE_DIGEST_BYTES);
+    return left != NULL && right != NULL && memcmp(left, right, sizeof *left) == 0;
 }
 
-bool tree_manifest_has(struct cs_view manifest, struct tree_digest digest)
+static struct tree_record record_of(struct cs_view path, struct tree_digest digest)
 {
-    size_t count = manifest.bytes / TREE_DIGEST_BYTES;
-    return count > 0 && bsearch(digest.bytes, manifest.data, count, TREE_DIGEST_BYTES,
-                                compare_digests) != NULL;
+    struct tree_record record = {.digest = digest};
+    store_u64(record.path, digest_64(path.data, path.bytes, 0));
+    return record;
 }
 
-static void sort_manifest(struct cs_buffer *manifest)
+static int compare_records(const void *left, const void *right)
+{
+    return memcmp(left, right, offsetof(struct tree_record, digest));
+}
+
+void tree_manifest_add(struct cs_buffer *manifest,
+                       struct cs_view path,
+                       struct tree_digest digest)
+{
+    const struct tree_record record = record_of(path, digest);
+    buffer_append(manifest, &record, sizeof record);
+}
+
+void tree_manifest_sort(struct cs_buffer *manifest)
 {
     if (manifest->bytes > 0) {
-        qsort(manifest->data, manifest->bytes / TREE_DIGEST_BYTES, TREE_DIGEST_BYTES,
-              compare_digests);
+        qsort(manifest->data, manifest->bytes / sizeof(struct tree_record),
+              sizeof(struct tree_record), compare_records);
     }
 }
 
-/* Consul creates such keys, with empty values, for its folders. */
-static bool is_folder_key(struct cs_view name)
+const struct tree_digest *tree_manifest_find(const struct cs_buffer *manifest,
+                                             struct cs_view path)
 {
-    return name.bytes == 0 || name.data[name.bytes - 1] == '/';
+    const struct tree_record wanted = record_of(path, (struct tree_digest){0});
+    size_t count = manifest->bytes / sizeof wanted;
+    const struct tree_record *found = count > 0 ? bsearch(&wanted, manifest->data, count,
+                                                          sizeof wanted, compare_records)
+                                                : NULL;
+    return found != NULL ? &found->digest : NULL;
 }
 
 /* NULL: the key has a path inside the tree. */
@@ -55,11 +74,14 @@ static const char *find_fault(const struct key_set_pair *pair)
 {
     struct cs_view rest = pair->name;
     struct cs_view part;
-    if (is_folder_key(rest) && pair->value.bytes > 0) {
+    if (key_set_names_folder(rest) && pair->value.bytes > 0) {
         return "it names a directory, which cannot have a value";
     }
     if (memchr(rest.data, '\0', rest.bytes) != NULL) {
         return "a file name cannot contain a zero byte";
+    }
+    if (view_begins_with(rest, view_of_text(".."))) {
+        return "its path begins with \"..\", like the names that sync uses for itself";
     }
     if (rest.bytes > TREE_PATH_BYTES_MAX) {
         return "its path is longer than 3072 bytes";
@@ -86,7 +108,7 @@ static void add_node(struct cs_buffer *nodes,
                      const struct tree_node *node)
 {
     buffer_append(nodes, node, sizeof *node);
-    buffer_append(manifest, node->digest.bytes, TREE_DIGEST_BYTES);
+    tree_manifest_add(manifest, node->path, node->digest);
 }
 
 /* The keys of a directory are adjacent, so it is new unless the previous key was in it. */
@@ -119,18 +141,19 @@ void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *sk
             previous = pair.name;
         }
     }
-    sort_manifest(&manifest);
+    tree_manifest_sort(&manifest);
     size_t directories_bytes = manifest.bytes;
     for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
         const char *fault = find_fault(&pair);
-        if (fault == NULL && tree_manifest_has(view_of(manifest.data, directories_bytes),
-                                               tree_digest_directory(pair.name))) {
+        const struct cs_buffer directories = {.data = manifest.data,
+                                              .bytes = directories_bytes};
+        if (fault == NULL && tree_manifest_find(&directories, pair.name) != NULL) {
             fault = "other keys need a directory of that name";
         }
         if (fault != NULL) {
             skipped_add(skipped, pair.name, fault);
-        } else if (!is_folder_key(pair.name)) {
+        } else if (!key_set_names_folder(pair.name)) {
             const struct tree_node node = {.path = pair.name,
                                            .content = pair.value,
                                            .digest =
@@ -138,7 +161,7 @@ void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *sk
             add_node(&nodes, &manifest, &node);
         }
     }
-    sort_manifest(&manifest);
+    tree_manifest_sort(&manifest);
     *tree = (struct tree){.nodes = (void *)nodes.data,
                           .count = nodes.bytes / sizeof(struct tree_node),
                           .manifest = manifest};

@@ -1,8 +1,8 @@
 /*
  * tree.h - maps the keys of a copy to files and directories. No path leaves the tree's root.
  *
- * A manifest is the sorted array of their digests, each of which covers a path and its content. It
- * tells whether `sync` has written a file exactly so. Any bytes are a valid manifest.
+ * A manifest is an array of tree_record, sorted by their bytes. It tells whether `sync` has made a
+ * path, and with which content. Any bytes are a valid manifest.
  *
  * Thread: main only.
  */
@@ -23,6 +23,11 @@ struct tree_digest {
     uint8_t bytes[TREE_DIGEST_BYTES];
 };
 
+struct tree_record {
+    uint8_t path[8];           // its digest
+    struct tree_digest digest; // of the path with its content
+};
+
 struct tree_node { // its views point into the copy
     struct cs_view path;
     struct cs_view content;
@@ -41,6 +46,16 @@ void tree_fini(struct tree *tree);
 
 struct tree_digest tree_digest_file(struct cs_view path, struct cs_view content);
 struct tree_digest tree_digest_directory(struct cs_view path);
-bool tree_manifest_has(struct cs_view manifest, struct tree_digest digest);
+/* False if either is NULL. */
+bool tree_digest_equals(const struct tree_digest *left, const struct tree_digest *right);
+
+/* Call tree_manifest_sort() after the last one. */
+void tree_manifest_add(struct cs_buffer *manifest,
+                       struct cs_view path,
+                       struct tree_digest digest);
+void tree_manifest_sort(struct cs_buffer *manifest);
+/* NULL: the manifest lacks the path. */
+const struct tree_digest *tree_manifest_find(const struct cs_buffer *manifest,
+                                             struct cs_view path);
 
 #endif

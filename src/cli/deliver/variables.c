@@ -129,13 +129,6 @@ static void mark_excess(struct variable *all, size_t count, size_t space_bytes)
     }
 }
 
-/* Consul creates such keys for its folders. */
-static bool is_folder(const struct key_set_pair *pair)
-{
-    return pair->value.bytes == 0 &&
-           (pair->name.bytes == 0 || pair->name.data[pair->name.bytes - 1] == '/');
-}
-
 void variables_build(const struct key_set *keys,
                      const struct variable_rules *rules,
                      struct skipped *skipped,
@@ -146,7 +139,7 @@ void variables_build(const struct key_set *keys,
     struct key_set_pair pair;
     for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
-        if (!is_folder(&pair)) {
+        if (pair.value.bytes > 0 || !key_set_names_folder(pair.name)) {
             struct variable *variable = &all[count++];
             variable->pair = pair;
             variable->name = name_of(pair.name, rules->is_upper_case);

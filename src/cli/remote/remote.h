@@ -35,6 +35,8 @@ struct keep_options { // of `member keep`
 
 struct delivery_options { // of `sync` and `env`
     const char *wait;
+    bool skips_invalid;
+    bool keeps_credentials;
     bool is_once;
     const char *mode;
     const char *reload_timeout;

@@ -53,7 +53,7 @@ is '... and leaves the new holder alone' other "$(consens get guard)"
 ends_with 'edit fails' "$edit" 4
 is '... and overwrites nothing' blue "$(consens get color)"
 soon 'sync delivers the new keys' has same/A new
-soon '... but warns of an empty prefix' has sync.log 'cluster is new'
+soon '... but warns of an empty prefix' has sync.log 'no key begins with'
 is '... and keeps those files' 1 "$(cat d/A)"
 
 background lock.log lock kept --ttl 10m -- sh -c 'echo again >held; read -r _ <saved'

@@ -13,7 +13,7 @@ once() { consens sync app/ d --once "$@" "${reload[@]}" 2>err; }
 set_key app/same 1
 set_key app/a bad
 once --check "$check"
-like 'the first files are checked' '^9 no .*not delivered.*code 9$' "$? $([ -e d ] || echo no) $(cat err)"
+like 'the first files are checked' '^9 no .*not delivered.*code 9$' "$? $([ -e d/a ] || echo no) $(cat err)"
 set_key app/a good1
 once --check "$check" --quiet-period 1h && once --check false
 is 'good files are delivered, and not checked again' '0 good1' "$? $(cat reloads)"
@@ -29,7 +29,7 @@ background log sync app/ d --check 'trap "exit 0" TERM; sleep 30 & touch began; 
 until_true 30 test -e began
 end_job TERM
 is 'a signal ends the check and the command' 143 "$code"
-is 'none of these has left a trace' 'good1 1 good1 .d.consens/v1/' "$(cat d/a) $(cat d/same) $(cat reloads) $(echo .d.consens/*/)"
+is 'none of these has left a trace' 'good1 1 good1 d/..v1 d/..sync/lock d/..sync/mode' "$(cat d/a) $(cat d/same) $(cat reloads) $(echo d/..v* d/..sync/*)"
 
 background log sync app/ d --check "consens put app/a bad --quiet; $check" "${reload[@]}"
 soon 'a change during the check gets its own check' has log 'not delivered.*retrying'

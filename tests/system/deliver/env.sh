@@ -9,7 +9,7 @@ one_node
 value=$' $(touch made) `id` "\'\\n \xff\n\n'
 set_key e/text "$value"
 set_key e/PATH /nowhere
-got=$(text=old consens env e -- sh -c 'printf %s. "$text"; exit 9' 2>err)
+got=$(text=old consens env e --skip-invalid -- sh -c 'printf %s. "$text"; exit 9' 2>err)
 is 'values and the exit code are passed unchanged' "9 $value." "$? $got"
 like 'a protected variable is named' 'skipped the key "e/PATH".*--allow' "$(cat err)"
 is '... and may be allowed' /nowhere "$(consens env e/ --allow PATH -- /usr/bin/printenv PATH)"
@@ -27,13 +27,14 @@ echo "start $N" >>events
 for _ in $(seq 600); do sleep 0.1 & wait $!; [ ! -e quit ] || exit 8; done
 END
 set_key e/N 1
-background log env e/ --restart --kill-timeout 1s --timeout 500ms -- sh program
+background log env e/ --restart --skip-invalid --kill-timeout 1s --timeout 500ms -- sh program
 until_true 30 has events 'start 1'
 kill -HUP "$job"
 until_true 30 has events hup
 set_key e/N 1
 set_key e/9 skipped
 until_true 30 has log 'skipped the key "e/9"'
+consens del e/9 --quiet
 set_key e/N 2
 until_true 30 has events 'start 2'
 set_key e/N 3

@@ -35,9 +35,9 @@ deliver 0:0 up/service --mode 644
 keeps '--mode does not open it' 11- 0:0 up/service --mode 644
 chown 1003:1003 up/service
 keeps 'a later chown stays' --1 0:0 up/service --mode 644
-is '... and reaches the old versions' --1 "$(readers up/.service.consens/v4)"
-deliver 0:0 up/service --mode 644 --check 'stat -c "%u %a" "$CONSENS_STAGED_DIR" >staged; chmod 500 up/service'
-is 'the copy for the check is protected alike, and a chmod meanwhile stays' '1003 500' "$(cat staged)"
+deliver 0:0 up/service --check 'stat -c "%u %a" "$CONSENS_STAGED_DIR" >staged'
+is '... and reaches unchanged files' --1 "$(readers up/service)"
+is 'the copy for the check is protected alike' '1003 700' "$(cat staged)"
 
 install -d -g 2002 -m 3770 up/acl
 setfacl -m u:1003:rx,g::-,d:u:1003:rx,d:g::- up/acl
@@ -52,30 +52,34 @@ setfacl -m d:u:1003:rx,d:o::- inherits
 keeps "the parent's default ACL neither admits nor excludes" -1- 0:0 inherits/d --mode 644
 
 install -d -o 1001 -g 2002 -m 2770 up/team
-deliver 1004:2002 up/team --mode 644
-is "a member of the group keeps it, and the owner's access" '0 2002 2770 11-' "$? $(stat -Lc '%g %a' up/team) $(readers up/team)"
+keeps 'a member of the group delivers' 11- 1004:2002 up/team --mode 644
+deliver 1002:2002 up/team --mode 644
+like '... and another is told who can' '^74 .*the user who ran this command first' "$? $(cat err)"
 install -d -o 1001 -g 2002 -m 2750 up/setgid
 keeps 'an owner outside the group keeps it by the setgid bit' 11- 1001:1001 up/setgid --mode 640
-install -d -o 1001 -g 2002 -m 750 up/foreign
+install -d -o 1001 -g 2002 -m 755 up/foreign
 deliver 1001:1001 up/foreign --mode 640
-like '... and otherwise leaves the directory' '^74 directory .*member of its group' "$? $(stat -c %F up/foreign) $(cat err)"
-chmod 755 up/foreign
-deliver 1001:1001 up/foreign --mode 640
-is "... also if only the files' mode depends on the group" '74 directory' "$? $(stat -c %F up/foreign)"
-install -d -m 755 up/public
-deliver 1001:1001 up/public --mode 644
-is '... unless no reader depends on the group' '0 111' "$? $(readers up/public)"
+like "... and otherwise delivers nothing" "^74 .*member of the directory's group" "$? $(ls up/foreign)$(cat err)"
+keeps '... unless no reader depends on the group' 111 1001:1001 up/foreign --mode 644
+install -d -m 755 closed && install -d -o 1001 -g 1001 -m 700 closed/d
+keeps 'the parent need not be writable' 1-- 1001:1001 closed/d
+
+install -d -g 2002 -m 2770 up/mixed
+deliver 1004:2002 up/mixed --mode 640
+echo built >up/mixed/sub/b && sed -i s/1/edited/ up/mixed/sub/a && chown 0 up/mixed/sub/a
+deliver 1004:2002 up/mixed --mode 640
+is "another user's files and edits stay, although they cannot be linked" '0 edited built' "$? $(grep -h '' up/mixed/sub/* | xargs)"
 
 can_preload || exit
 "${CC:-gcc}" -shared -fPIC -o failing.so "$here/failing_call.c"
 faults=
 for errno in 0 28; do
     for at in $(seq 50); do
-        rm -rf failed d .d.consens && install -d -g 2002 -m 750 d
+        rm -rf failed d && install -d -g 2002 -m 755 d
         (FAIL_AT=$at FAIL_WITH=$errno FAIL_LOG=$work/failed LD_PRELOAD=$work/failing.so \
-            ASAN_OPTIONS=verify_asan_link_order=0 consens sync app/ d --once --mode 644; true) 2>err
-        faults+=$(as 1003:1003 find .d.consens -type f -readable 2>/dev/null)
-        consens sync app/ d --once --mode 644
+            ASAN_OPTIONS=verify_asan_link_order=0 consens sync app/ d --once --mode 640; true) 2>err
+        faults+=$(as 1003:1003 find d -type f -readable 2>/dev/null)
+        consens sync app/ d --once --mode 640
         [ "$(readers d)" = -1- ] || faults+=" $errno-$at"
         [ -e failed ] || break
     done

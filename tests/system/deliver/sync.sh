@@ -13,7 +13,7 @@ once() { consens sync app d --once "$@" 2>err; }
 set_key app/a 1
 set_key apple/x 1
 once "${reload[@]}"
-is 'the first run writes the prefix alone, and reloads' '0 a 600 1' "$? $(ls -A d) $(stat -c %a d/a) $(cat reloads)"
+is 'the first run writes the prefix alone, and reloads' '0 a 600 1' "$? $(ls d) $(stat -Lc %a d/a) $(cat reloads)"
 set_key app/a 1
 once "${reload[@]}"
 is 'an equal value causes no reload' '0 1' "$? $(cat reloads)"
@@ -28,11 +28,11 @@ once "${reload[@]}" && once "${reload[@]}"
 is 'the next run repeats the reload, once' '0 1 2 2' "$? $(xargs <reloads)"
 set_key app/../out 1
 once
-like 'a bad key is named' '^3 .*skipped the key "app/../out"' "$? $(cat err)"
+like 'a bad key is named' '^3 .*cannot deliver the key "app/../out"' "$? $(cat err)"
 consens del app/../out --quiet
 head -c 5000 /dev/zero | consens put app/large - --quiet
 (ulimit -f 1 && once)
-like 'a failed write leaves the last version' '^74 a .*cannot write d: File too large' "$? $(ls -A d) $(cat err)"
+like 'a failed write leaves the last version' '^74 a .*cannot write d: File too large' "$? $(ls d) $(cat err)"
 consens del app/large --quiet
 mkdir mine && echo text >mine/file
 consens sync app/ mine 2>err
@@ -69,7 +69,7 @@ rm -r "consens-data-${ports[0]}"
 start 0 CONSENS_LIMITS_HISTORY=8M
 until_true 20 all_ready
 set_key app/b 6
-is_only_b() { [ "$(ls -A d)" = b ]; }
+is_only_b() { [ "$(ls d)" = b ]; }
 soon 'a cluster with lower revisions replaces all files' is_only_b
 end_job TERM
 is 'a signal ends the command' 143 "$code"
@@ -97,19 +97,24 @@ like '... and the reason is given' 'raise server/limits/history' "$(cat err)"
 # ---- a crash, or a full disk, at each call that changes a file
 "${CC:-gcc}" -shared -fPIC -o failing.so "$here/failing_call.c"
 faults=
+set_both 4 && consens txn both >/dev/null
+set_key big/sub/b 1 && consens sync big/ big --once && mkdir big/sub/built && echo 7 >big/sub/built/c
 for errno in 0 28; do
     can_preload || break
-    for at in $(seq 50); do
+    for at in $(seq 99); do
         set_both "$errno-$at" && consens txn both >/dev/null
+        set_key "big/new$errno-$at" 1 && consens del "big/new$errno-$((at - 1))" --quiet 2>/dev/null
         rm -f failed
         (FAIL_AT=$at FAIL_WITH=$errno FAIL_LOG=$work/failed LD_PRELOAD=$work/failing.so \
             ASAN_OPTIONS=verify_asan_link_order=0 consens sync big/ big --once -- cp big/a loaded; true) 2>err
         cmp -s big/a big/z || faults+=" torn:$errno-$at"
         consens sync big/ big --once -- cp big/a loaded
         [ "$(cat big/z loaded)" = "$errno-$at$errno-$at" ] || faults+=" lost:$errno-$at"
+        [ "$(cat big/sub/built/c "big/new$errno-"*)" = $'7\n1' ] || faults+=" unfinished:$errno-$at"
         [ -e failed ] || break
+        touch -d '1 minute ago' big/..v*
     done
-    like "calls that failed with $errno" '^([5-9]|[1-4][0-9])$' "$at"
+    like "calls that failed with $errno" '^[1-8][0-9]$' "$at"
 done
 is 'each leaves one revision, and the next run completes the change and its reload' '' "$faults"
 
@@ -119,10 +124,16 @@ kill_nine 0
 unset CONSENS_ENDPOINTS
 secure_cluster 1
 as_root -XPUT "$(url 0)/app/c" -d 7 >/dev/null
-consens token add part --read app/c --config consens.cfg >key 2>/dev/null
+consens token add part --read app/c --partial --config consens.cfg >key 2>/dev/null
 background log sync app/ d --config consens.cfg --token-file key
 soon 'a token for a part of the prefix is refused' has log 'cannot read "app/": forbidden'
-is '... and the files stay' b "$(ls -A d)"
+is '... and the files stay' b "$(ls d)"
 consens token add all --read app/ --config consens.cfg >key.new 2>/dev/null
 mv key.new key
 soon 'a new token is read from the file' has d/c 7
+end_job TERM
+token=$(cat key)
+with_token() { CONSENS_TOKEN=$token consens "$@" --config consens.cfg -- sh -c 'echo "${CONSENS_TOKEN-none}"'; }
+is 'neither a reload nor a program inherits the token' 'none none' "$(with_token sync app/ d1 --once) $(with_token env app/)"
+is '... unless it is to' "$token $token" \
+    "$(with_token sync app/ d2 --once --keep-credentials) $(with_token env app/ --keep-credentials)"
