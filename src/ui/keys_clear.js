@@ -122,12 +122,12 @@ function signatureOf({ count, keys }) {
 function openUndo(prefix, revision, title) {
   // Any beginning of the prefix selects the same write, so the command omits what a shell cannot take.
   const [text] = new TextDecoder('utf-8', { ignoreBOM: true }).decode(prefix).split(/[\p{C}\ufffd]/u);
-  const words = `${revision} ${text.startsWith('-') ? '-- ' : ''}${quote(text)}`;
+  const scope = `${text.endsWith('/') ? '' : '--partial '}${text.startsWith('-') ? '-- ' : ''}${quote(text)}`;
+  const words = /[^/:]/.test(text) ? `${revision} ${scope}` : revision;
   const target = connection.isProxied ? '' : `--endpoints ${quote(ROOT)} `; // the command needs a node's own ports
   const close = h('button', { class: 'button', onclick: () => dialog.close() }, 'Close');
   const dialog = openDialog(title,
-    h('p', {}, 'While the history has the keys, this command previews an undo. ',
-      'It skips keys with a TTL, an owner or a lease.'),
+    h('p', {}, 'While the history has the keys, this command previews an undo.'),
     copyBox(`consens undo ${target}${words}`, 'The undo command'),
     h('div', { class: 'actions' }, close));
   close.focus();
@@ -147,9 +147,10 @@ export function openClear(prefix, { rights, signal }) {
   const life = new AbortController();
   const keys = h('div', { class: 'value-view', role: 'status' });
   const consequence = h('div', { class: 'stack', role: 'status' });
-  const partial = h('input', { type: 'checkbox', onchange: () => write.refresh() });
+  const partial = h('input', { type: 'checkbox' });
   const write = new WriteDialog('Delete all keys with this prefix?', { request, check, onConflict, onDone }, signal);
   write.dialog.addEventListener('close', () => life.abort());
+  partial.addEventListener('change', () => write.refresh());
 
   /**
    * @param {string} idempotencyKey

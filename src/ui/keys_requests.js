@@ -177,7 +177,8 @@ export function clearRequest(prefix, { field, revision, isPartial, isForced }, i
   const condition = [field, toJson(prefix), '<', revision + 1, { end: toJson(end) }];
   const clear = ['clear', toJson(prefix), ...(isPartial ? [{ partial: true }] : [])];
   const request = transaction({ if: [condition], then: [clear] });
-  return { ...request, path: request.path + (isForced ? '' : '?undoable'), headers: { 'Idempotency-Key': idempotencyKey } };
+  const path = isForced ? request.path : `${request.path}?undoable`;
+  return { ...request, path, headers: { 'Idempotency-Key': idempotencyKey } };
 }
 
 /**

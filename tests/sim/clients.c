@@ -299,6 +299,8 @@ void clients_deliver(struct world *world, struct node *node, uint32_t index)
         .consistency = operation->consistency,
         .min_revision = operation->min_revision,
         .timeout_ms = operation->timeout_ms,
+        .must_be_undoable =
+            index % 4 == 0 && op_takes(operation->operation, TAKES_UNDOABLE),
     };
     if (operation->operation != OP_SESSION) {
         request.command.op.key = options_key_name(operation->key, world->names.key);

@@ -29,5 +29,6 @@ test('generated clients put, get, list and lock with their defaults', async (rig
     ]);
     await tool('tsc', '--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'node16',
         '--lib', 'es2022,dom', '--types', 'openapi-fetch', 'main.ts');
-    assert.equal((await run('main.js', node.url, await cluster.addToken('app', '--write', '', '--all'))).stdout, 'done\n');
+    const token = await cluster.addToken('app', '--write', '', '--all');
+    assert.equal((await run('main.js', node.url, token)).stdout, 'done\n');
 });

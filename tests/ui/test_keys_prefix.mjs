@@ -130,7 +130,10 @@ test('prefix: a deletion that the history cannot hold asks first', async (rig) =
         await node.must('PUT', `/owned/${i}?owner=owner`, { body });
     }
     rig.allow(/status of 409/);
-    const cases = [['prefix=large/', 'Delete prefix', 'Delete 9 keys', 'large/'], ['key=owner', 'Delete', 'Delete', 'owned/']];
+    const cases = [
+        ['prefix=large/', 'Delete prefix', 'Delete 9 keys', 'large/'],
+        ['key=owner', 'Delete', 'Delete', 'owned/'],
+    ];
     for (const [query, opener, submit, prefix] of cases) {
         const page = await rig.open(node, `#/keys?${query}`);
         await button(page, opener).click();

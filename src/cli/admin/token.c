@@ -476,7 +476,7 @@ const struct cli_option cli_token_options[] = {
     {.help = "\n"
              "add prints a new token, which cannot be shown again. Its rights are:\n"},
     {"read", "PREFIX", FIELD(rights.read),
-     "read the keys that begin with PREFIX; \"\" is all keys"},
+     "read the keys that begin with PREFIX, such as web/"},
     {"write", "PREFIX", FIELD(rights.write), "write and read them"},
     {"monitor", NULL, FIELD(rights.is_monitor),
      "read the status, the members and the metrics"},

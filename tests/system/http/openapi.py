@@ -130,6 +130,8 @@ def check_prefixes():
     check(200, "GET", "/", "?prefix=openapi/&count=")
     check(200, "HEAD", "/{prefix}/")
     check(200, "HEAD", "/", "?prefix=openapi/")
+    check(400, "DELETE", "/", "?recurse=")
+    check(200, "DELETE", "/", "?recurse=&prefix=openapi/n&partial=&undoable=")
     revision = int(check(200, "DELETE", "/{prefix}/", "?recurse=&prev-item=").headers["Consens-Revision"])
     check(200, "GET", "/{prefix}/", f"?watch=&prev-item=&since={revision - 1}", events=2)
     check(410, "GET", "/{prefix}/", f"?watch=&every=&since={revision + 1000}")
