@@ -23,6 +23,13 @@ enum {
              ZMQ_EVENT_HANDSHAKE_FAILED_AUTH,
 };
 
+static int unread_messages_max = QUEUE_MESSAGES;
+
+void link_limit_unread(int messages_max)
+{
+    unread_messages_max = messages_max;
+}
+
 static void set_options(void *dealer, const char *address)
 {
     socket_set(dealer, ZMQ_IPV6, strchr(address, '[') != NULL);
@@ -32,7 +39,7 @@ static void set_options(void *dealer, const char *address)
     socket_set(dealer, ZMQ_RECONNECT_IVL, -1);
     socket_set(dealer, ZMQ_TCP_MAXRT, UNACKED_MS);
     socket_set(dealer, ZMQ_SNDHWM, QUEUE_MESSAGES);
-    socket_set(dealer, ZMQ_RCVHWM, QUEUE_MESSAGES);
+    socket_set(dealer, ZMQ_RCVHWM, unread_messages_max);
 }
 
 static bool open_monitor(struct link *link)

@@ -100,6 +100,12 @@ struct link {
     void *monitor;
 };
 
+/*
+ * Limits what each link of the process receives while a callback blocks. Call it before creating
+ * the first client.
+ */
+void link_limit_unread(int messages_max);
+
 /* From LINK_CLOSED to LINK_CONNECTING; on failure back to LINK_CLOSED with a later due_ms. */
 void link_connect(struct link *link, void *zmq_context, uint64_t now_ms);
 /* To LINK_CLOSED. The pause before the next connection grows with each failure. */

@@ -34,6 +34,12 @@ check 1 'another node'
 is 'a watch that needs every change fails' 410 "$(code "$(url 1)/app/?watch&every&since=$start")"
 is '... unless it omits values' 5 "$(events 1 "app/?watch&every&keys&since=$start" | grep -c changes)"
 is '... or has other keys' 2 "$(events 1 "app/other?watch&every&prev-item&since=$start" | grep -c changes)"
+etcd_watch() { # KEY: the first response after the watch's creation
+    sed -n '2{p;q}' < <(curl -sNm 10 "http://$(etcd_address 1)/v3/watch" \
+        -d "{\"create_request\":{\"key\":\"$(printf %s "$1" | base64)\",\"start_revision\":$first,\"prev_kv\":true}}")
+}
+like 'a watch of etcd is compacted' "\"compact_revision\":\"$(field 1 revision)\"" "$(etcd_watch app/key)"
+like '... but not for another key' '"events"' "$(etcd_watch app/other)"
 is 'the names of the past stay' 'app/key app/other app/start' "$(on 1 ls app/ --revision "$other" | xargs)"
 is 'history lists the changes without values' 'deleted erased erased' "$(on 1 history app/key | cut -f3- | xargs)"
 is 'a stored response loses the value' '' "$(on 1 put app/key secret-2 --prev --once retry 2>err)"
@@ -54,3 +60,24 @@ is '... and the current value stays' '410 newer' "$(code "$(url 0)/app/key?revis
 like '... which the command says' '^0: .*keeps its current value' "$(outcome on 0 erase app/key)"
 like 'a mistyped key is no success' '^1: .*check its name' "$(outcome on 0 erase app/kye)"
 like 'an empty key is refused' '^2: .*name one key' "$(outcome on 0 erase '')"
+kill_nine 1 && start 1 && until_true 30 all_ready
+is 'the replay after a crash erases again' '410 one' "$(code "$(url 1)/app/key?revision=$later") $(on 1 get app/other --revision "$other")"
+for i in 0 1 2; do kill_nine $i; done
+
+# Without an etcd port, the others keep no log for a node that is down.
+free_ports 3 && etcd_ports=() && start_all && until_true 30 all_ready
+first=$(revision_of put app/key secret) && on 0 del app/key --quiet
+is 'another cluster has the value' secret "$(on 2 get app/key --revision "$first")"
+code "$(url 2)/-/snapshot" >out
+stop 2 && : >node-2.log
+on 0 erase app/key &>out
+head -c 1000000 /dev/zero >value
+has_dropped_log() {
+    code -XPUT "$(url 0)/large?timeout=[10001-10020]ms" --data-binary @value >out
+    code "$(url 0)/-/snapshot" >out && code "$(url 1)/-/snapshot" >out
+    [ "$(field 0 log_first_slot)" -gt 20 ] && [ "$(field 1 log_first_slot)" -gt 20 ]
+}
+until_true 60 has_dropped_log
+start 2 && until_true 30 all_ready
+like 'a node catches up by a snapshot' 'event=history_loaded.*event=(snapshot_loaded|installed)' "$(paste -s node-2.log)"
+is '... and has lost the value' 410 "$(code "$(url 2)/app/key?revision=$first")"

@@ -35,3 +35,16 @@ read -r _ _ key value < <("$consens" watch odd/ --since 6)
 is 'printf decodes a key and a whole value from a line' "$odd=$long" "$(printf %b "$key=$value")"
 is '... and those of history' "$odd=$long" \
     "$(printf %b "$("$consens" history --prefix odd/ | cut -f5)=$("$consens" history "$odd" | cut -f4)")"
+
+# A command that is stuck gets every change later, and the watch holds only a few of them.
+head -c 1000000 /dev/zero >value
+revision=$(field 0 revision)
+code -XPUT "$(url 0)/large?timeout=[10001-10100]ms" --data-binary @value >out
+"$consens" watch large --since "$revision" -- sh -c 'until [ -e go ]; do sleep 0.05; done; wc -c' >sizes </dev/null &
+helpers+=($!)
+peak_mib() { awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/${helpers[-1]}/status"; }
+is_held_back() { [ "$(peak_mib)" -gt 24 ]; }
+has_run() { [ "$(grep -c 1000000 sizes)" = 100 ]; }
+until_true 20 is_held_back && touch go && until_true 60 has_run
+is 'a slow command gets all of 100 MB' 0 $?
+below '... in so many MiB' 80 "$(peak_mib)"
