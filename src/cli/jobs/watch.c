@@ -37,7 +37,9 @@ enum {
     READ_BYTES = 64 * 1024,
     SILENCE_MS = 20 * 1000, // a node with a quorum sends an event every 15 s
     WAITING_BYTES_MAX = 16 * 1024 * 1024, // of changes queued for the command
-    UNREAD_EVENTS_MAX = 8,                // in the client's socket; each has up to 4 MiB
+    // In the client's socket. Each has up to 4 MiB, but too few would slow down the lines.
+    COMMAND_EVENTS_MAX = 8,
+    LINE_EVENTS_MAX = 64,
     // Without a command: how many names are listed at the start, and remembered (about 20 MB).
     LISTED_KEYS_MAX = 1000,
     KNOWN_KEYS_MAX = 100 * 1000,
@@ -488,7 +490,7 @@ static int run(struct watch *watch)
     const struct remote *remote = watch->remote;
     watch->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
     consens_client_t *client = NULL;
-    link_limit_unread(UNREAD_EVENTS_MAX);
+    link_limit_unread(watch->child_argv != NULL ? COMMAND_EVENTS_MAX : LINE_EVENTS_MAX);
     int code = remote_connect(remote, &client);
     if (code != CLI_OK) {
         return code;
