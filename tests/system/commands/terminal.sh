@@ -32,7 +32,7 @@ past=$(field_of "$("$consens" get app/file --json)" item_revision)
 "$consens" put app/file "$long"$'\npool: 0\n' >out
 "$consens" put app/new "$(printf %02000d 0)" >out
 "$consens" put $'odd/\e[31m\t' $'\e[2J\xc2\x9b' >out
-"$consens" token add web --write web/ --read $'\e[31m' >out
+"$consens" token add web --write web/ --read $'\e[31m' --partial >out
 
 # ---- words, units and color
 is_healthy() { [[ $(colored status) == '<32 All 3 nodes are healthy'* ]]; }
