@@ -379,6 +379,7 @@ static void every_header_is_described_with_its_query_form(void **state)
     bool is_described[HEAD_FIELDS] = {[HEAD_HOST] = true,
                                       [HEAD_ACCEPT] = true,
                                       [HEAD_CONTENT_RANGE] = true,
+                                      [HEAD_IF_UNMODIFIED_SINCE] = true,
                                       [HEAD_SEC_FETCH_MODE] = true,
                                       [HEAD_X_FORWARDED_PREFIX] = true,
                                       [HEAD_AUTHORIZATION] = true,
