@@ -1,5 +1,6 @@
 // What the node's headers mean to a real browser.
 import assert from 'node:assert/strict';
+import { until } from './cluster.mjs';
 import { test } from './rig.mjs';
 
 test('origin: opening / leads to the page, also without a token, and fetch still lists keys', async (rig) => {
@@ -15,7 +16,7 @@ test('origin: opening / leads to the page, also without a token, and fetch still
 });
 
 test('origin: a stored value never runs, and another origin cannot act as an admin', async (rig) => {
-    rig.allow(/MIME type/, /status of 403/, /^foreign request: /);
+    rig.allow(/MIME type/, /status of 403/, /NotSameOrigin/, /^foreign request: /);
     const { nodes: [node, other] } = await rig.sharedCluster({ nodes: 3 });
     await node.must('PUT', '/origin/a.html', { body: '<script>sessionStorage.ran = 1</script>' });
     await node.must('PUT', '/origin/a.js', { body: 'sessionStorage.ran = 1' });
@@ -27,10 +28,22 @@ test('origin: a stored value never runs, and another origin cannot act as an adm
     // Another node's port is another origin, and its list of keys is sandboxed.
     await page.goto(`${other.url}/origin/`);
     assert.equal(await page.evaluate(() => window.origin), 'null');
-    for (const [method, url] of [['POST', `${node.url}/-/leader?to=n2`], ['POST', `${node.url}/-/txn`]]) {
-        const [response] = await Promise.all([page.waitForResponse(url), page.evaluate((request) => {
-            fetch(request.url, { method: request.method, mode: 'no-cors' }).catch(() => {});
-        }, { method, url })]);
-        assert.equal(response.status(), 403);
+    // The browser blocks these responses, so only its network layer sees their status.
+    const network = await page.context().newCDPSession(page);
+    const statuses = [];
+    network.on('Network.responseReceivedExtraInfo', ({ statusCode }) => statuses.push(statusCode));
+    await network.send('Network.enable');
+    for (const url of [`${node.url}/-/leader?to=n2`, `${node.url}/-/txn`]) {
+        statuses.length = 0;
+        await page.evaluate((target) => fetch(target, { method: 'POST', mode: 'no-cors' }).catch(() => {}), url);
+        await until(() => statuses.includes(403));
     }
+
+    const gif = Buffer.from('R0lGODlhAQABAAAAACH5BAEKAAEALAAAAAABAAEAAAICTAEAOw==', 'base64');
+    await node.must('PUT', '/origin/a.gif', { body: gif });
+    const show = (src) => page.evaluate((source) => Object.assign(new Image(), { src: source }).decode()
+        .then(() => 'shown', () => 'refused'), src);
+    assert.equal(await show(`${node.url}/origin/a.gif`), 'refused');
+    await page.goto(`${node.url}/-/ui/`);
+    assert.equal(await show('/origin/a.gif'), 'shown');
 });
