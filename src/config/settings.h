@@ -188,7 +188,7 @@ const char *settings_durability_word(uint32_t durability);
 
 /*
  * For `consens config show`: prints every key with its value, in a form from which settings_load()
- * produces the same settings. Nodes from the environment are printed as comments.
+ * produces the same settings, if the paths are absolute. Nodes from the environment are comments.
  */
 void settings_print(const struct settings *settings, FILE *stream);
 

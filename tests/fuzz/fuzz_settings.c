@@ -151,6 +151,13 @@ static void check_printed(const struct settings *first,
     for (uint32_t i = 0; i < expected.node_count; i++) {
         expected.nodes[i].line = again.nodes[i].line;
     }
+    if (first->data[0] != '/') { // once it is in a file, it is relative to that
+        size_t directory_bytes = (size_t)(strrchr(path, '/') - path) + 1;
+        CHECK(strcmp(again.data_directory + directory_bytes, first->data_directory) == 0);
+        memcpy(expected.data, again.data, sizeof again.data);
+        memcpy(expected.data_directory, again.data_directory,
+               sizeof again.data_directory);
+    }
     CHECK(memcmp(&expected, &again, sizeof again) == 0);
     CHECK(close(handle) == 0);
     free(text);
