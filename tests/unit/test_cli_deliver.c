@@ -231,7 +231,8 @@ static void what_others_add_stays_without_a_reload(void **state)
 {
     (void)state;
     assert_true(deliver("a=1 s/b=1 t/c=1"));
-    run("cd up/d && mkdir dir s/dir && for f in a.db dir/x s/b.db s/dir/y t/c.db; do echo 7 >$f; done && ln -s b s/hash");
+    run("cd up/d && mkdir dir s/dir && ln -s b s/hash && "
+        "for f in a.db dir/x s/b.db s/dir/y t/c.db; do echo 7 >$f; done");
     assert_false(update());
     assert_true(deliver("a=2 s/b=2"));
     assert_true(deliver("a=3 s/b=2"));

@@ -96,8 +96,8 @@ static void credentials_can_be_hidden_from_the_command(void **state)
     (void)state;
     char *const words[] = {(char[]){"sh"}, (char[]){"-c"},
                            (char[]){"exit ${CONSENS_PASSWORD-0}"}, NULL};
-    assert_int_equal(setenv("CONSENS_PASSWORD", "7", 1),
-                     0); // NOLINT(concurrency-mt-unsafe)
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
+    assert_int_equal(setenv("CONSENS_PASSWORD", "7", 1), 0);
     for (int hides = 0; hides <= 1; hides++) {
         struct child child = {.command = "env",
                               .argv = words,

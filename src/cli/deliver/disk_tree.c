@@ -138,7 +138,9 @@ int disk_tree_lock(int parent, int *out_lock)
 /* ---- walking ------------------------------------------------------------------------ */
 
 struct walk {
-    const struct disk_tree_visitor *visitor;
+    disk_tree_visit *enter;
+    disk_tree_visit *leave;
+    void *context;
     struct cs_buffer path;
     int depth;
 };
@@ -148,7 +150,6 @@ static int walk_directory(struct walk *walk, int directory, int twin);
 // NOLINTNEXTLINE(misc-no-recursion): at most WALK_DEPTH_MAX levels
 static int descend(struct walk *walk, struct disk_tree_entry *entry)
 {
-    const struct disk_tree_visitor *visitor = walk->visitor;
     int directory = disk_tree_open(entry->parent, entry->name);
     if (directory < 0) {
         return errno;
@@ -161,8 +162,7 @@ static int descend(struct walk *walk, struct disk_tree_entry *entry)
     (void)close(twin);
     (void)close(directory);
     entry->path.data = walk->path.data; // the buffer may have moved
-    return error == 0 && visitor->leave != NULL ? visitor->leave(visitor->context, entry)
-                                                : error;
+    return error == 0 && walk->leave != NULL ? walk->leave(walk->context, entry) : error;
 }
 
 /* Reads all names first, because readdir() may return a name again that the visitor has replaced. */
@@ -181,7 +181,7 @@ static int walk_directory(struct walk *walk, int directory, int twin)
             walk->path.bytes = path_bytes;
             buffer_append(&walk->path, name, strlen(name));
             entry.path = view_of_buffer(&walk->path);
-            error = walk->visitor->enter(walk->visitor->context, &entry);
+            error = walk->enter(walk->context, &entry);
             error = error == DISK_TREE_DESCEND ? descend(walk, &entry) : error;
         }
         free(names[i]);
@@ -190,9 +190,18 @@ static int walk_directory(struct walk *walk, int directory, int twin)
     return error;
 }
 
-int disk_tree_walk(int root, int twin, const struct disk_tree_visitor *visitor)
+int disk_tree_each(int root, disk_tree_visit *visit, void *context)
 {
-    struct walk walk = {.visitor = visitor};
+    return disk_tree_walk(root, -1, visit, NULL, context);
+}
+
+int disk_tree_walk(int root,
+                   int twin,
+                   disk_tree_visit *enter,
+                   disk_tree_visit *leave,
+                   void *context)
+{
+    struct walk walk = {.enter = enter, .leave = leave, .context = context};
     int error = walk_directory(&walk, root, twin);
     buffer_fini(&walk.path);
     return error;
@@ -217,8 +226,7 @@ int disk_tree_discard(int parent, const char *name)
     if (root < 0) {
         return errno == ENOENT ? 0 : errno;
     }
-    int error = disk_tree_walk(
-        root, -1, &(struct disk_tree_visitor){empty_or_remove, remove_entry, NULL});
+    int error = disk_tree_walk(root, -1, empty_or_remove, remove_entry, NULL);
     (void)close(root);
     return error == 0 && unlinkat(parent, name, AT_REMOVEDIR) != 0 ? errno : error;
 }

@@ -51,16 +51,17 @@ struct disk_tree_entry {
 
 enum { DISK_TREE_DESCEND = -1 };
 
-struct disk_tree_visitor {
-    /* Returns 0, DISK_TREE_DESCEND, or an errno that ends the walk. */
-    int (*enter)(void *context, const struct disk_tree_entry *entry);
-    /* Follows the entries of a directory. May be NULL. */
-    int (*leave)(void *context, const struct disk_tree_entry *entry);
-    void *context;
-};
+/* Returns 0, DISK_TREE_DESCEND, or an errno that ends the walk. It may change the directory. */
+typedef int disk_tree_visit(void *context, const struct disk_tree_entry *entry);
 
-/* Visits the entries of `root`, which the visitor may change. `twin` is another tree, or -1. */
-int disk_tree_walk(int root, int twin, const struct disk_tree_visitor *visitor);
+/* Visits the entries of `root`. */
+int disk_tree_each(int root, disk_tree_visit *visit, void *context);
+/* The same, with the `twin` tree or -1. `leave`, unless NULL, follows the entries of a directory. */
+int disk_tree_walk(int root,
+                   int twin,
+                   disk_tree_visit *enter,
+                   disk_tree_visit *leave,
+                   void *context);
 /* Removes a directory with everything in it. A missing one is no failure. */
 int disk_tree_discard(int parent, const char *name);
 

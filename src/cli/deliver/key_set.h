@@ -12,7 +12,6 @@ struct key_set {
     struct cs_buffer pairs;
     size_t count;
     uint64_t revision;
-    uint64_t cluster; // of that revision; 0: not known
 };
 
 struct key_set_pair {

@@ -93,8 +93,7 @@ static void refuse_empty(struct mirror *mirror)
         return;
     }
     mirror->warn_ms = clock_now_ms() + REPORT_REPEAT_MS;
-    consens_future_destroy(
-        &mirror->watch); // it may wait for a revision that the store has lost
+    consens_future_destroy(&mirror->watch); // it may await a lost revision
     report_line(
         mirror->remote->command,
         "no key begins with \"%.300s\"; %s. Check the prefix and the endpoints, or "
@@ -147,48 +146,17 @@ static void accept_listing(struct mirror *mirror)
 
 /* ---- listing ------------------------------------------------------------------------ */
 
-static void send_request(struct mirror *mirror, consens_request_t *request)
+static void request_page(struct mirror *mirror)
 {
-    (void)remote_set_options(mirror->remote, request); // mirror_open() has checked them
     consens_future_destroy(&mirror->future);
-    mirror->future = consens_send(mirror->client, request);
+    mirror->future = consens_send(mirror->client, mirror->list);
     consens_future_then(mirror->future, job_wake_callback, NULL);
-}
-
-/* If no present key was written since the first page, the pages hold them all. If the counts are
- * equal too, the pages hold no other key. */
-static void send_check(struct mirror *mirror)
-{
-    struct cs_buffer end = {0};
-    size_t bytes = strlen(mirror->prefix);
-    buffer_append(&end, mirror->prefix, bytes + 1);
-    end.bytes = bytes;
-    while (end.bytes > 0 && ++end.data[end.bytes - 1] == 0) {
-        end.bytes--;
-    }
-    // Without a successor, `end` is one zero byte: all following keys.
-    const struct consens_range range = {mirror->prefix, bytes > 0 ? bytes : 1, end.data,
-                                        end.bytes > 0 ? end.bytes : 1};
-    consens_request_t *txn = consens_request_txn();
-    consens_txn_if_range(txn, CONSENS_KEY_REVISION, &range, CONSENS_LESS,
-                         mirror->next.revision + 1);
-    consens_txn_if_range(txn, CONSENS_KEY_COUNT, &range, CONSENS_EQUAL,
-                         mirror->next.count);
-    txn->cluster = mirror->next.cluster;
-    mirror->is_checking = true;
-    send_request(mirror, txn);
-    consens_request_destroy(&txn);
-    buffer_fini(&end);
 }
 
 static void append_page(struct mirror *mirror, const struct consens_answer *page)
 {
     size_t skip = strlen(mirror->prefix);
-    if (mirror->next.count == 0) {
-        mirror->next.revision = page->revision;
-        mirror->next.cluster = page->cluster;
-    }
-    mirror->is_mixed = mirror->is_mixed || page->revision != mirror->next.revision;
+    mirror->next.revision = page->revision;
     for (uint32_t i = 0; i < page->item_count; i++) {
         const struct consens_item *item = page->items[i];
         const struct key_set_pair pair = {
@@ -211,9 +179,7 @@ static bool take_page(struct mirror *mirror, const struct consens_answer *page)
                        MIRROR_KEYS_MAX, MIRROR_BYTES_MAX >> 20);
         fail(mirror, CLI_USAGE, text);
     } else if (consens_request_next_page(mirror->list, page)) {
-        send_request(mirror, mirror->list);
-    } else if (mirror->is_mixed) {
-        send_check(mirror);
+        request_page(mirror);
     } else {
         return true;
     }
@@ -224,13 +190,7 @@ static bool take_response(struct mirror *mirror)
 {
     const struct consens_answer *answer = consens_future_get(mirror->future);
     if (answer->code == CONSENS_OK) {
-        return mirror->is_checking || take_page(mirror, answer);
-    }
-    if (answer->code == CONSENS_PRECONDITION_FAILED) {
-        fail(mirror, CLI_NOT_APPLIED,
-             "it changed during the listing, and the node's history does not reach back "
-             "to the first page; raise server/limits/history");
-        return false;
+        return take_page(mirror, answer);
     }
     struct error reason = {0};
     int code = remote_exit_code(answer);
@@ -267,12 +227,12 @@ static void begin_listing(struct mirror *mirror)
     }
     client_bind(mirror->client, false);
     atomic_store(&mirror->is_stale, false);
-    mirror->is_mixed = false;
-    mirror->is_checking = false;
     mirror->began_ms = clock_now_ms();
     mirror->list = consens_request_list(mirror->prefix, strlen(mirror->prefix));
     consens_request_set_limit(mirror->list, CONSENS_LIST_MAX);
-    send_request(mirror, mirror->list);
+    (void)remote_set_options(mirror->remote,
+                             mirror->list); // mirror_open() has checked them
+    request_page(mirror);
 }
 
 static uint64_t next_listing_ms(const struct mirror *mirror)

@@ -39,10 +39,7 @@ struct mirror {
     consens_future_t *future; // NULL: idle
     struct key_set next;
     uint64_t began_ms;
-    bool is_mixed;    // the pages of `next` are of several revisions
-    bool is_checking; // `future` is that of send_check()
-    uint64_t
-        warn_ms; // the time of the next warning that the prefix is empty; 0: it is not
+    uint64_t warn_ms; // of the next warning about an empty prefix; 0: it has keys
     consens_future_t *watch;
     atomic_bool is_stale;
 };

@@ -32,15 +32,6 @@ static void find_store(struct conversion *conversion)
     conversion->store = disk_tree_open(AT_FDCWD, conversion->store_path);
 }
 
-bool old_layout_exists(const char *path)
-{
-    struct conversion conversion = {.path = path};
-    find_store(&conversion);
-    bool is_found = disk_tree_has(conversion.store, "lock");
-    (void)close(conversion.store);
-    return is_found;
-}
-
 static struct version_name name_of(uint64_t number, const char *suffix)
 {
     struct version_name name;
@@ -95,8 +86,8 @@ static int find_current(struct conversion *conversion)
         conversion->number = version_number_of(link, start);
         return conversion->number != 0 ? 0 : ENOTDIR;
     }
-    const struct disk_tree_visitor visitor = {raise_number, NULL, conversion};
-    return errno == ENOENT ? disk_tree_walk(conversion->store, -1, &visitor) : 0;
+    return errno == ENOENT ? disk_tree_each(conversion->store, raise_number, conversion)
+                           : 0;
 }
 
 static int record_deleted_key(void *context, const struct disk_tree_entry *entry)
@@ -128,8 +119,7 @@ static int write_manifest(struct conversion *conversion)
         }
         tree_manifest_add(&conversion->first.manifest, node->path, digest);
     }
-    const struct disk_tree_visitor visitor = {record_deleted_key, NULL, conversion};
-    int error = disk_tree_walk(conversion->home.root, -1, &visitor);
+    int error = disk_tree_each(conversion->home.root, record_deleted_key, conversion);
     tree_manifest_sort(&conversion->first.manifest);
     return error == 0 ? version_write_manifest(&conversion->home, &conversion->first)
                       : error;
@@ -165,10 +155,9 @@ static int begin_layout(struct conversion *conversion)
     error = error == 0
                 ? version_stage(home, &(struct tree){0}, &(struct version){.root = -1})
                 : error;
+    error = error == 0 ? version_name_stage(home, 1) : error;
     if (error == 0 &&
-        (renameat(home->state, VERSION_STAGED, home->root, name.text) != 0 ||
-         fsync(home->state) != 0 || fsync(home->root) != 0 ||
-         symlinkat(name.text, home->root, VERSION_LINK) != 0 || fsync(home->root) != 0)) {
+        (symlinkat(name.text, home->root, VERSION_LINK) != 0 || fsync(home->root) != 0)) {
         error = errno;
     }
     return error;
@@ -215,9 +204,9 @@ static int convert_version(struct conversion *conversion, mode_t file_mode)
                 ? begin_layout(conversion)
                 : error;
     if (error == 0) {
-        const struct disk_tree_visitor visitor = {move_name, NULL, conversion};
         version_open(home, 1, &conversion->first);
-        error = disk_tree_walk(home->root, conversion->first.root, &visitor);
+        error = disk_tree_walk(home->root, conversion->first.root, move_name, NULL,
+                               conversion);
         error =
             error == 0 && (fsync(conversion->first.root) != 0 || fsync(home->root) != 0)
                 ? errno
@@ -258,9 +247,7 @@ static int remove_version(void *context, const struct disk_tree_entry *entry)
     struct conversion *conversion = context;
     int root = disk_tree_open(entry->parent, entry->name);
     if (root >= 0 && read_digests(conversion, version_number_of(entry->name, "v"))) {
-        (void)disk_tree_walk(
-            root, -1,
-            &(struct disk_tree_visitor){remove_written, remove_entry, conversion});
+        (void)disk_tree_walk(root, -1, remove_written, remove_entry, conversion);
     }
     (void)close(root);
     return 0;
@@ -275,10 +262,8 @@ static void remove_store(struct conversion *conversion)
 {
     (void)disk_tree_discard(conversion->store, "new");
     (void)disk_tree_discard(conversion->store, "check");
-    (void)disk_tree_walk(conversion->store, -1,
-                         &(struct disk_tree_visitor){remove_version, NULL, conversion});
-    (void)disk_tree_walk(conversion->store, -1,
-                         &(struct disk_tree_visitor){remove_note, NULL, NULL});
+    (void)disk_tree_each(conversion->store, remove_version, conversion);
+    (void)disk_tree_each(conversion->store, remove_note, NULL);
     (void)unlinkat(conversion->store, "lock", 0);
     if (rmdir(conversion->store_path) != 0) {
         report_line(
@@ -293,10 +278,11 @@ int old_layout_convert(const char *path, const struct tree *tree, mode_t file_mo
     struct conversion conversion = {.path = path, .tree = tree, .home = {.state = -1}};
     struct stat status;
     int lock = -1;
-    if (!old_layout_exists(path)) {
+    find_store(&conversion);
+    if (!disk_tree_has(conversion.store, "lock")) {
+        (void)close(conversion.store);
         return 0;
     }
-    find_store(&conversion);
     int error = fstat(conversion.store, &status) == 0 && status.st_uid == geteuid()
                     ? disk_tree_lock(conversion.store, &lock)
                     : EPERM;

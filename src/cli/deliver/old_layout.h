@@ -18,7 +18,6 @@
 
 #include "cli/deliver/version.h"
 
-bool old_layout_exists(const char *path);
 /* Does nothing if there is no old layout. Returns 0 or an errno; EWOULDBLOCK: it is in use. */
 int old_layout_convert(const char *path, const struct tree *tree, mode_t file_mode);
 

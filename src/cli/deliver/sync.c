@@ -192,11 +192,12 @@ static void finish_reload(struct sync *sync)
     if (!has_job_succeeded(sync, &sync->reload, &error)) {
         return;
     }
+    if (!target_dir_note_reload(&sync->dir, &error)) {
+        fail(sync, &sync->reload, CLI_IO_ERROR, &error);
+        return;
+    }
     sync->needs_reload = false;
     retry_reset(&sync->reload, "the reload has succeeded");
-    if (!target_dir_note_reload(&sync->dir, &error)) {
-        fail_to_write(sync, &error);
-    }
 }
 
 /*
@@ -404,9 +405,6 @@ int cli_run_sync(struct remote *remote)
                                     .prefix = sync.mirror.prefix,
                                     .is_allowed = options->skips_invalid};
     job_open(&sync.job);
-    if (!target_dir_claim(&sync.dir, &error)) {
-        fail_to_write(&sync, &error);
-    }
     (void)sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = ignore_signal}, NULL);
     code = run(&sync);
     mirror_close(&sync.mirror);

@@ -44,8 +44,7 @@ static bool fail(struct target_dir *dir, int error, struct error *out_error)
         (void)refuse(dir, "is not updated, because a key is in conflict with ",
                      out_error);
         error_add(out_error,
-                  "\"%.300s\", which this command has not made; move that away, or "
-                  "rename the key",
+                  "\"%.300s\", which this command has not made; rename one of them",
                   dir->home.blocked);
         console_sanitize(out_error->text);
         return false;
@@ -129,11 +128,9 @@ static int open_directory(struct target_dir *dir)
     if (home->root < 0) {
         return errno;
     }
-    int error =
-        disk_tree_has(home->root, VERSION_STATE)
-            ? 0
-            : disk_tree_walk(home->root, -1,
-                             &(struct disk_tree_visitor){refuse_entry, NULL, NULL});
+    int error = disk_tree_has(home->root, VERSION_STATE)
+                    ? 0
+                    : disk_tree_each(home->root, refuse_entry, NULL);
     error = error == 0 ? version_open_state(home) : error;
     error = error == 0 ? disk_tree_lock(home->state, &dir->lock) : error;
     return error == 0 && made == 0 ? note_mode(dir) : error;
@@ -150,7 +147,7 @@ static bool is_locked(const struct target_dir *dir)
            held.st_dev == named.st_dev && held.st_ino == named.st_ino;
 }
 
-/* Takes the lock unless it is held. `tree` is NULL before the first read. */
+/* Takes the lock unless it is held. */
 static int claim(struct target_dir *dir, const struct tree *tree)
 {
     dir->is_refused = false;
@@ -158,22 +155,12 @@ static int claim(struct target_dir *dir, const struct tree *tree)
         return 0;
     }
     target_dir_fini(dir);
-    if (tree == NULL &&
-        (old_layout_exists(dir->path) || !disk_tree_has(AT_FDCWD, dir->path))) {
-        return 0;
-    }
-    int error = tree != NULL ? old_layout_convert(dir->path, tree, dir->file_mode) : 0;
+    int error = old_layout_convert(dir->path, tree, dir->file_mode);
     error = error == 0 ? open_directory(dir) : error;
     if (error != 0) {
         target_dir_fini(dir);
     }
     return error;
-}
-
-bool target_dir_claim(struct target_dir *dir, struct error *out_error)
-{
-    int error = claim(dir, NULL);
-    return error == 0 || fail(dir, error, out_error);
 }
 
 /* ---- after a switch ----------------------------------------------------------------- */
@@ -190,10 +177,8 @@ static int
 replace_link(const struct version_home *home, const char *name, const char *text)
 {
     (void)unlinkat(home->state, "link", 0);
-    return symlinkat(text, home->state, "link") == 0 &&
-                   renameat(home->state, "link", home->root, name) == 0
-               ? 0
-               : errno;
+    bool is_made = symlinkat(text, home->state, "link") == 0;
+    return is_made && renameat(home->state, "link", home->root, name) == 0 ? 0 : errno;
 }
 
 /* The link of a changed file is made anew, which ends a local edit and tells a watcher the name. */
@@ -233,14 +218,8 @@ static int finish_switch(struct update *update)
     }
     version_open(home, last, &update->old);
     int error = version_hand_over(home, &update->old, current);
-    error = error == 0
-                ? disk_tree_walk(current->root, -1,
-                                 &(struct disk_tree_visitor){link_name, NULL, update})
-                : error;
-    error = error == 0
-                ? disk_tree_walk(home->root, -1,
-                                 &(struct disk_tree_visitor){unlink_name, NULL, update})
-                : error;
+    error = error == 0 ? disk_tree_each(current->root, link_name, update) : error;
+    error = error == 0 ? disk_tree_each(home->root, unlink_name, update) : error;
     error = error == 0 && fsync(home->root) != 0 ? errno : error;
     for (uint64_t number = minus(last, TARGET_DIR_OLD_MAX); number <= last && error == 0;
          number++) {
@@ -269,15 +248,12 @@ static int prune_name(void *context, const struct disk_tree_entry *entry)
         error = disk_tree_discard(entry->parent, entry->name);
     }
     (void)close(root);
-    return error == ENOTEMPTY
-               ? 0
-               : error; // a process writes there; the next update tries again
+    return error == ENOTEMPTY ? 0 : error; // a process writes there; try again later
 }
 
 static int prune(struct update *update)
 {
-    return disk_tree_walk(update->dir->home.root, -1,
-                          &(struct disk_tree_visitor){prune_name, NULL, update});
+    return disk_tree_each(update->dir->home.root, prune_name, update);
 }
 
 /* ---- the present state -------------------------------------------------------------- */
@@ -393,19 +369,14 @@ static int prepare(const struct update *update, const struct tree *tree)
                                  .manifest = tree->manifest,
                                  .permissions = home->permissions};
     int error = version_stage(home, tree, &update->current);
-    if (error == 0 &&
-        update->current.number == 0) { // the first switch must be finished too
+    if (error == 0 && next.number == 1) { // the first switch must be finished too
         error = version_write_manifest(home, &update->current);
     }
     error = error == 0 ? version_write_manifest(home, &next) : error;
     if (error == 0 && update->is_changed && update->dir->has_reload) {
         error = disk_tree_write_note(home->state, "reload", view_of_text(""));
     }
-    if (error == 0 && (renameat(home->state, VERSION_STAGED, home->root,
-                                version_name_of(next.number).text) != 0 ||
-                       fsync(home->state) != 0 || fsync(home->root) != 0)) {
-        error = errno;
-    }
+    error = error == 0 ? version_name_stage(home, next.number) : error;
     version_discard_stage(home);
     return error;
 }

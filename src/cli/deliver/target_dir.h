@@ -46,10 +46,8 @@ struct target_dir {
 
 /* Only checks the form of the path. */
 bool target_dir_init(struct target_dir *dir, const char *path, struct error *out_error);
-/* If DIR is a directory, takes its lock, and checks that it is empty or this command's. */
-bool target_dir_claim(struct target_dir *dir, struct error *out_error);
-/* Delivers the tree, durably, and removes expired versions. *out_is_changed: the keys differ from
- * those of the last delivery. */
+/* Takes the lock, delivers the tree durably, and removes expired versions. *out_is_changed: the
+ * keys differ from those of the last delivery. */
 bool target_dir_update(struct target_dir *dir,
                        const struct tree *tree,
                        bool *out_is_changed,

@@ -266,9 +266,9 @@ static int leave_carried(void *context, const struct disk_tree_entry *entry)
 
 static int carry_all(struct writer *writer, int root)
 {
-    const struct disk_tree_visitor visitor = {carry, leave_carried, writer};
-    return writer->base->root >= 0 ? disk_tree_walk(writer->base->root, root, &visitor)
-                                   : 0;
+    return writer->base->root >= 0
+               ? disk_tree_walk(writer->base->root, root, carry, leave_carried, writer)
+               : 0;
 }
 
 int version_hand_over(struct version_home *home,
@@ -349,6 +349,13 @@ int version_stage(struct version_home *home,
     return error;
 }
 
+int version_name_stage(const struct version_home *home, uint64_t number)
+{
+    struct version_name name = version_name_of(number);
+    bool is_named = renameat(home->state, VERSION_STAGED, home->root, name.text) == 0;
+    return is_named && fsync(home->state) == 0 && fsync(home->root) == 0 ? 0 : errno;
+}
+
 void version_discard_stage(const struct version_home *home)
 {
     (void)disk_tree_discard(home->state, STAGE);
@@ -359,8 +366,7 @@ void version_discard_stage(const struct version_home *home)
 struct waker {
     struct writer writer;
     int stage;
-    bool
-        is_last; // an earlier version has a watched inode only if it shares it with the last
+    bool is_last; // earlier versions have a watched inode only as a hard link
 };
 
 /* False: the file is as it was. The copy need not be durable, because no reader survives a crash. */
@@ -407,8 +413,7 @@ void version_wake_watchers(struct version_home *home,
     int root = disk_tree_open(home->root, version_name_of(number).text);
     if (root >= 0 && fstat(root, &status) == 0) {
         struct waker waker = {writer, open_stage(home), number == old->number};
-        (void)disk_tree_walk(root, current->root,
-                             &(struct disk_tree_visitor){wake, NULL, &waker});
+        (void)disk_tree_walk(root, current->root, wake, NULL, &waker);
         // The root's time tells when the version was replaced.
         const struct timespec times[] = {status.st_atim, status.st_mtim};
         (void)futimens(root, waker.is_last ? NULL : times);

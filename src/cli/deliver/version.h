@@ -63,6 +63,8 @@ int version_write_manifest(const struct version_home *home,
 int version_stage(struct version_home *home,
                   const struct tree *tree,
                   const struct version *base);
+/* Gives the staged version its name in DIR, and makes that and all notes durable. */
+int version_name_stage(const struct version_home *home, uint64_t number);
 void version_discard_stage(const struct version_home *home);
 /* After the switch, moves the foreign entries and local edits that version_stage() could not link. */
 int version_hand_over(struct version_home *home,

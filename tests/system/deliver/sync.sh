@@ -88,11 +88,20 @@ interrupted() { # COMMAND that runs between two pages; prints the exit code and 
 set_both 1 && consens txn both >/dev/null
 set_both 2
 is 'all pages are of one revision' '0 1 1' "$(interrupted 'consens txn both')"
-is 'lost history does not matter if the prefix is unchanged' '0 2 2' "$(interrupted "$lose_history")"
+consens sync big/ big --once
 set_both 3
 is 'a transaction is not delivered in part' '4 2 2' "$(interrupted "consens txn both; $lose_history")"
-is 'nor is a delete by prefix' '4 2 2' "$(interrupted "consens clear big/; $lose_history")"
-like '... and the reason is given' 'raise server/limits/history' "$(cat err)"
+is 'nor is a delete by prefix' '4 2 2' "$(interrupted "consens clear big/ --force; $lose_history")"
+like '... and the reason is given' 'server/limits/history' "$(cat err)"
+
+for i in 1 2 3 4 5; do consens put large/m$i --file megabyte --quiet; done
+began=$(now_ms)
+background log sync large/ large
+until_true 30 test -e large/m1
+set_key large/a 1
+soon 'a change of a large directory is delivered' has large/a 1
+below '... after a pause that lets old versions expire' $(($(now_ms) - began)) 2490
+end_job TERM
 
 # ---- a crash, or a full disk, at each call that changes a file
 "${CC:-gcc}" -shared -fPIC -o failing.so "$here/failing_call.c"
