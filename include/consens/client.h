@@ -300,8 +300,9 @@ struct consens_answer {
     // on a later one. 0: none.
     uint64_t lease;
     bool is_gone; // the replay of a lock that has ended; see consens_request_set_wait()
-    uint64_t time_s;  // get, head of the past: Unix time of the change; 0: not recorded
-    uint64_t cluster; // identifies the cluster of a result; 0: not known
+    uint64_t time_s;   // get, head of the past: Unix time of the change; 0: not recorded
+    uint64_t cluster;  // identifies the cluster of a result; 0: not known
+    uint64_t grace_ms; // for `consens lock`: how long a lock's last holder may still run
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */

@@ -263,9 +263,6 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
     if (is_certain_enough(future, now_ms)) {
         return; // it completes at its deadline
     }
-    if (future->request->prepares_session && calls->tries.session_count == 0) {
-        want_session(calls, future, now_ms);
-    }
     if (!get_number(calls, future, now_ms)) {
         return;
     }

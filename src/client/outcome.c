@@ -267,6 +267,7 @@ static struct consens_answer answer_of(const struct response *response)
         .has_count = result->has_count,
         .count = result->count,
         .current_revision = response->current_revision,
+        .grace_ms = response->grace_ms,
         .time_s = response->time_s,
         .oldest_revision = response->oldest_revision,
         .lease = result->lease,

@@ -460,7 +460,6 @@ void request_init_copy(struct consens_request *copy,
     copy->has_reads = request->has_reads;
     copy->has_special_option = request->has_special_option;
     copy->fails_if_full = request->fails_if_full;
-    copy->prepares_session = request->prepares_session;
     copy->limit = request->limit;
     copy->actual = request->actual;
     if (request->refusal != CONSENS_OK) {

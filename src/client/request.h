@@ -51,7 +51,6 @@ struct consens_request {
     struct long_key in_parts; // the first one of a transaction
     bool has_special_option;  // one that keeps it out of batches (batches.c)
     bool fails_if_full;       // without a retry, because the caller can free space
-    bool prepares_session;    // opens one meanwhile, for a write that will follow
     struct cs_buffer texts[REQUEST_TEXTS];
 };
 

@@ -371,6 +371,11 @@ bool kv_next_deletion(const struct kv *kv,
     return deletions_next(&kv->deletions, from, out_deletion);
 }
 
+uint64_t kv_lock_grace_ms(const struct kv *kv, struct cs_view prefix, uint64_t time_ms)
+{
+    return broken_locks_grace_ms(&kv->broken_locks, prefix, time_ms);
+}
+
 uint64_t kv_forgotten_revision(const struct kv *kv)
 {
     return kv->deletions.forgotten;

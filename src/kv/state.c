@@ -124,6 +124,8 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
 
 void state_remove(struct kv *kv, struct item *item, enum change_reason reason)
 {
+    const struct kv_item view = item_view(item);
+    broken_locks_note(&kv->broken_locks, &view, reason, kv->time_ms);
     kv->effect.deleted_count++;
     expiries_note_deleted(&kv->items.expiries, item_key(item));
     if (kv->work < kv->mark_at_work) {

@@ -13,6 +13,7 @@
 #include "kv/history/deletions.h"
 #include "kv/history/history.h"
 #include "kv/records/record.h"
+#include "kv/store/broken_locks.h"
 #include "kv/store/idempotency.h"
 #include "kv/store/items.h"
 #include "kv/store/member_table.h"
@@ -56,6 +57,7 @@ struct kv {
     struct users users;
     struct accounts accounts;
     struct deletions deletions;
+    struct broken_locks broken_locks;
     struct urls urls;
     struct member_table members;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none

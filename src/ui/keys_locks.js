@@ -15,6 +15,8 @@ const HOLDER_BYTES_MAX = 320;
 const COMMAND_HOLDER = /^(.*), id [0-9a-f]{16}, process (\d+)$/;
 const LOCK_NAME = /(^|[/._-])(locks?|leader)($|[/._-])/i;
 const LEASE_NAME = /\/[0-9a-f]{1,16}$/;
+// The key with which `consens lock` takes its place among the clients of an etcd lock.
+const MARKER_NAME = /\/\.consens-lock$/;
 
 /**
  * A key that expires without a TTL or an owner has a lease of etcd's API.
@@ -25,11 +27,12 @@ export function hasEtcdLease({ expiresAt, ttlMs, owner }) {
 }
 
 /**
- * Each client of an etcd lock or election creates the key NAME/LEASE.
+ * Each client of an etcd lock or election creates the key NAME/LEASE, and `consens lock` a marker.
  * @param {Item} item
  */
 export function isQueued(item) {
-  return hasEtcdLease(item) && LEASE_NAME.test(display(item.key));
+  const name = display(item.key);
+  return hasEtcdLease(item) ? LEASE_NAME.test(name) : item.owner !== null && MARKER_NAME.test(name);
 }
 
 /**
@@ -41,7 +44,8 @@ export async function readQueue(key, signal) {
   const request = listRequest([{ prefix: folderOf(key), limit: QUEUE_KEYS_MAX }]);
   const [{ items = [], more }] = await resultsOf(request, signal);
   const keys = items.sort((a, b) => (a.created ?? 0) - (b.created ?? 0)).map((item) => fromJson(item.key ?? ''));
-  return keys.every((each) => LEASE_NAME.test(display(each))) ? { keys, isWhole: !more } : null;
+  const isContender = (/** @type {string} */ name) => LEASE_NAME.test(name) || MARKER_NAME.test(name);
+  return keys.map((each) => display(each)).every(isContender) ? { keys, isWhole: !more } : null;
 }
 
 /**
@@ -81,7 +85,7 @@ export function describeLock(item, queue) {
   const [, host, process] = COMMAND_HOLDER.exec(holder) ?? [];
   if (process) {
     const headline = ['Lock held by ', h('strong', {}, visible(host)), `, process ${process}.`];
-    return lockNotice(headline, `It was taken with consens lock, and its ${token}`);
+    return lockNotice(headline, `It was taken with consens lock, which first waits for earlier clients of etcd's API. Its ${token}`);
   }
   if (!LOCK_NAME.test(display(item.key))) return null;
   const headline = ['Lock held by ', h('strong', {}, visible(holder)), '.'];

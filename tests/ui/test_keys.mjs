@@ -169,7 +169,8 @@ test('keys: an etcd lock shows its holder and its queue', async (rig) => {
     await once(probe, 'listening');
     const etcd = `127.0.0.1:${probe.address().port}`;
     await once(probe.close(), 'close');
-    const { nodes: [node] } = await rig.cluster({ nodes: 1, settings: `            etcd = "${etcd}"` });
+    const cluster = await rig.cluster({ nodes: 1, settings: `            etcd = "${etcd}"` });
+    const [node] = cluster.nodes;
     const call = async (path, body) => {
         assert.ok((await fetch(`http://${etcd}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).ok);
     };
@@ -181,6 +182,11 @@ test('keys: an etcd lock shows its holder and its queue', async (rig) => {
     await page.getByText('Waits for the lock job, held by job/bb.').getByRole('link').click();
     await page.getByText('Holds the lock job, with 1 waiter.').waitFor();
     await page.getByText('with its etcd lease').waitFor();
+
+    await cluster.command('put', 'job', 'held', '--ttl', '1m');
+    await cluster.command('put', 'job/.consens-lock', '60000', '--owner', 'job');
+    const marker = await rig.open(node, '#/keys?key=job/.consens-lock');
+    await marker.getByText('Waits for the lock job, held by job/bb.').waitFor();
 });
 
 test('keys: a token sees only its prefixes, and may write only where it has the right', async (rig) => {

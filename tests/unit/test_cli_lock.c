@@ -1,6 +1,7 @@
 /* `consens lock` against a node of the test's, which may stop answering. */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 
+#include "api/lock.h"
 #include "base/clock.h"
 #include "cli/cli.h"
 #include "unit/support/fake_node.h"
@@ -12,6 +13,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -42,12 +44,11 @@ struct locking {
     enum watch_event event; // the watch gets it at once; with CHANGES the key is deleted
     bool is_gone_at_release;
     bool is_interrupted; // a SIGTERM comes in place of the grant
-    struct cs_buffer holder;
     uint32_t withdrawals;
     uint32_t deletes;
-    uint32_t sessions;
-    uint32_t sessions_at_watch; // which begins with the command
-    uint64_t touched_ms;        // when the last touch was answered, or the lock was given
+    uint64_t grace_ms;
+    uint64_t rival_created; // of an etcd client's key; 0: there is none
+    uint64_t touched_ms;    // when the last touch was answered, or the lock was given
 };
 
 static void *run(void *context)
@@ -65,7 +66,9 @@ static void tell(struct locking *locking, const struct fake_call *call)
 {
     struct cs_buffer items = {0};
     bool is_change = locking->event == WATCH_EVENT_CHANGES;
-    assert_true(call->request.watching.is_exact);
+    if (!call->request.watching.is_exact) {
+        return; // of the contenders
+    }
     assert_in_range(call->request.watching.since, CREATED, CREATED + 1);
     if (is_change) {
         const struct response_item item = {.key = view_of_text("l"),
@@ -84,45 +87,98 @@ static void tell(struct locking *locking, const struct fake_call *call)
     buffer_fini(&items);
 }
 
+static void list_contenders(struct locking *locking, const struct fake_call *call)
+{
+    const struct response_item marker = {.key = view_of_text("l/" LOCK_MARKER),
+                                         .modified_revision = CREATED,
+                                         .created_revision = CREATED,
+                                         .version = 1};
+    const struct response_item rival = {.key = view_of_text("l/7"),
+                                        .modified_revision = locking->rival_created,
+                                        .created_revision = locking->rival_created,
+                                        .version = 1,
+                                        .lease = 7};
+    struct cs_buffer items = {0};
+    response_item_pack(&items, &marker);
+    if (locking->rival_created != 0) {
+        response_item_pack(&items, &rival);
+    }
+    const struct response reply = {.result.has_value = true,
+                                   .result.value = view_of_buffer(&items),
+                                   .revision = CREATED,
+                                   .grace_ms = locking->grace_ms,
+                                   .is_list = true,
+                                   .list_count = 1 + (locking->rival_created != 0)};
+    fake_node_answer(&locking->node, call, &reply);
+    buffer_fini(&items);
+}
+
+static void grant(struct locking *locking, const struct fake_call *call)
+{
+    struct cs_buffer results = {0};
+    if (locking->is_interrupted) {
+        assert_int_equal(kill(getpid(), SIGTERM), 0);
+        return;
+    }
+    if (locking->has_late_grants) {
+        (void)poll(NULL, 0, TTL_MS / 3 + 10);
+    }
+    locking->grants++;
+    locking->touched_ms = clock_now_ms();
+    key_result_pack(&results, &(struct key_result){.status = CS_CREATED,
+                                                   .created_revision = CREATED});
+    const struct response reply = {.revision = CREATED,
+                                   .results = view_of_buffer(&results)};
+    fake_node_answer(&locking->node, call, &reply);
+    buffer_fini(&results);
+}
+
+static bool contains(const struct fake_call *call, const char *text)
+{
+    return memmem(call->bytes.data, call->bytes.bytes, text, strlen(text)) != NULL;
+}
+
+/* A release has the fencing token, and a withdrawal the holder's name. */
+static void serve_txn(struct locking *locking, const struct fake_call *call)
+{
+    char holder[32];
+    (void)snprintf(holder, sizeof holder, ", process %ld", (long)getpid());
+    assert_true(contains(call, "l/" LOCK_MARKER));
+    if (!contains(call, "delete")) {
+        assert_true(contains(call, holder));
+        grant(locking, call);
+    } else if (contains(call, holder)) {
+        locking->withdrawals++;
+        fake_node_say(&locking->node, call, CS_OK);
+    } else {
+        assert_int_equal(call->request.command.fence_created, CREATED);
+        locking->deletes++;
+        fake_node_say(&locking->node, call,
+                      locking->is_gone_at_release ? CS_PRECONDITION : CS_OK);
+    }
+}
+
 static void serve(struct locking *locking, const struct fake_call *call)
 {
     struct response reply = {.result.status = CS_OK, .revision = CREATED};
     switch (call->request.command.op.number) {
-    case OP_SESSION:
-        reply.session = 5;
-        locking->sessions++;
-        break;
     case OP_READY:
     case OP_CANCEL:
         return;
     case OP_WATCH:
-        locking->sessions_at_watch = locking->sessions;
         tell(locking, call);
         return;
+    case OP_LIST:
+        list_contenders(locking, call);
+        return;
     case OP_TXN:
-        assert_non_null(memmem(call->bytes.data, call->bytes.bytes, locking->holder.data,
-                               locking->holder.bytes));
-        locking->withdrawals++;
-        break;
-    case OP_PUT:
-        if (locking->is_interrupted) {
-            struct cs_view holder = call->request.command.op.value;
-            buffer_append(&locking->holder, holder.data, holder.bytes);
-            assert_int_equal(kill(getpid(), SIGTERM), 0);
-            return;
-        }
+        serve_txn(locking, call);
+        return;
+    default:
+        assert_int_equal(call->request.command.op.number, OP_TOUCH);
         assert_int_equal(call->request.command.op.ttl_ms, locking->is_long   ? HOUR_MS
                                                           : locking->is_slow ? SLOW_TTL_MS
                                                                              : TTL_MS);
-        if (locking->has_late_grants) {
-            (void)poll(NULL, 0, TTL_MS / 3 + 10);
-        }
-        locking->grants++;
-        reply.result.status = CS_CREATED;
-        reply.result.created_revision = CREATED;
-        locking->touched_ms = clock_now_ms();
-        break;
-    case OP_TOUCH:
         assert_int_equal(call->request.command.fence_created, CREATED);
         locking->touches++;
         if (locking->touches > locking->touches_max) {
@@ -130,12 +186,6 @@ static void serve(struct locking *locking, const struct fake_call *call)
         }
         reply.result.status = locking->touch;
         locking->touched_ms = clock_now_ms();
-        break;
-    default:
-        assert_int_equal(call->request.command.op.number, OP_DELETE);
-        assert_int_equal(call->request.command.fence_created, CREATED);
-        locking->deletes++;
-        reply.result.status = locking->is_gone_at_release ? CS_PRECONDITION : CS_DELETED;
         break;
     }
     fake_node_answer(&locking->node, call, &reply);
@@ -173,6 +223,7 @@ static uint64_t hold(struct locking *locking, const char *script)
                                  "--endpoints", "",     "--", "sh",    "-c"};
     memcpy(locking->words, words, sizeof words);
     locking->words[4] = locking->is_long ? "1h" : locking->is_slow ? "6s" : "1s";
+    locking->words[3] = locking->rival_created != 0 ? "--wait" : "--ttl";
     locking->words[6] = locking->node.endpoint;
     locking->words[10] = script;
     assert_int_equal(pthread_create(&thread, NULL, run, locking), 0);
@@ -203,8 +254,6 @@ static void the_command_has_the_lock_as_its_fence(void **state)
     assert_int_equal(locking.run.code, 7);
     assert_int_equal(locking.deletes, 1);
     assert_in_range(locking.touches, 1, 6);
-    assert_int_equal(locking.sessions_at_watch, 1); // so the release is one write
-    assert_int_equal(locking.sessions, 1);
 }
 
 static void renewals_that_take_a_third_of_the_ttl_keep_the_lock(void **state)
@@ -305,7 +354,27 @@ static void a_grant_that_crosses_a_signal_is_released(void **state)
     assert_int_equal(locking.run.code, 128 + SIGTERM);
     assert_string_equal(locking.run.out, "");
     assert_true(locking.withdrawals > 0);
-    buffer_fini(&locking.holder);
+}
+
+static void the_command_starts_after_the_grace_of_the_last_holder(void **state)
+{
+    (void)state;
+    struct locking locking = {.is_long = true, .grace_ms = 1000};
+    assert_true(hold(&locking, "true") >= locking.grace_ms);
+    assert_int_equal(locking.run.code, 0);
+}
+
+static void only_an_earlier_etcd_client_keeps_the_command_from_running(void **state)
+{
+    (void)state;
+    struct locking locking = {.rival_created = CREATED - 1};
+    (void)hold(&locking, "echo ran");
+    assert_string_equal(locking.run.out, "");
+    assert_int_equal(locking.run.code, 3);
+    assert_int_equal(locking.deletes, 1);
+    locking = (struct locking){.rival_created = CREATED + 1};
+    (void)hold(&locking, "echo ran");
+    assert_string_equal(locking.run.out, "ran\n");
 }
 
 int main(void)
@@ -323,6 +392,8 @@ int main(void)
         cmocka_unit_test(a_delete_of_the_key_is_acted_on_at_once),
         cmocka_unit_test(after_a_reset_a_touch_tells_whether_the_lock_is_held),
         cmocka_unit_test(a_loss_that_the_release_finds_is_exit_code_3),
+        cmocka_unit_test(the_command_starts_after_the_grace_of_the_last_holder),
+        cmocka_unit_test(only_an_earlier_etcd_client_keeps_the_command_from_running),
         cmocka_unit_test(a_grant_that_crosses_a_signal_is_released),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

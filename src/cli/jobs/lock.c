@@ -5,8 +5,12 @@
  * (K8). Renewals overlap, so each may take up to half of the TTL. The key is also watched, because
  * another client may delete it.
  *
+ * With the key, the process does not yet hold the lock: it first waits for the clients of etcd's
+ * API that came earlier, and for a holder whose key another client has deleted (K17).
+ *
  * Deadlines count from the time a request was sent, since no node can have applied it earlier.
  */
+#include "api/lock.h"
 #include "base/clock.h"
 #include "base/entropy.h"
 #include "base/extremes.h"
@@ -15,6 +19,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/jobs/job.h"
+#include "cli/jobs/lock_keys.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
@@ -29,12 +34,10 @@
 enum {
     DEFAULT_TTL_MS = 30 * 1000,
     TTL_MS_MIN = 1000,
-    POLL_MAX_MS = 1000,   // poll() does not count time spent in suspend
-    LOST_GRACE_MS = 2000, // until SIGKILL, if the next holder may be running
-    WATCH_MS = 1500,      // the watch abandons a hung node after this time
-    WITHDRAW_MS = 2000,   // how long an unresponsive cluster may delay the exit
+    POLL_MAX_MS = 1000, // poll() does not count time spent in suspend
+    WITHDRAW_MS = 2000, // how long an unresponsive cluster may delay the exit
     RELEASE_MS_MIN = 5000,
-    RELEASE_MS_MAX = 15000, // a session and a delete take two slow syncs each
+    RELEASE_MS_MAX = 15000, // enough for several slow syncs
     RENEWALS_PER_TTL = 6,
     GRANTS_MAX = 3,   // if all expire before the command starts, the TTL is too short
     RENEWALS_MAX = 5, // in flight; each is of use for two thirds of the TTL
@@ -42,7 +45,13 @@ enum {
     SHOWN_NAME_BYTES = LOG_LINE_BYTES / 4, // leaves room for the rest of a message
 };
 
-enum state { HELD, UNRENEWED, LOST, DENIED }; // DENIED: the token is no longer accepted
+enum state {
+    HELD,
+    UNRENEWED,
+    LOST,
+    DISPLACED, // the key is still ours, but without the marker an etcd client may hold the lock
+    DENIED, // the token is no longer accepted
+};
 
 struct renewal {
     consens_future_t *future; // NULL: none
@@ -53,6 +62,7 @@ struct lock {
     const struct remote *remote;
     consens_client_t *client;
     const char *name;
+    struct lock_keys keys;
     char holder[HOST_BYTES + 64]; // the key's value, unique to this process
     struct cs_buffer fences;      // tokens of the outer locks, each followed by a space
     uint64_t ttl_ms;
@@ -62,7 +72,10 @@ struct lock {
     uint64_t sent_ms;    // of the last renewal, or of the acquisition
     bool has_renewed;
     struct renewal renewals[RENEWALS_MAX];
+    bool has_started; // the job
     consens_future_t *watch;
+    consens_future_t *prefix_watch;
+    atomic_bool needs_survey;  // the contenders may have changed
     atomic_bool is_deleted;    // set by the watch
     atomic_bool needs_renewal; // a write may have changed the TTL
     enum state state;
@@ -115,17 +128,6 @@ static void name_holder(struct lock *lock)
                    (unsigned long long)entropy_draw_u64(), (long)getpid());
 }
 
-static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms)
-{
-    consens_request_t *request = consens_request_put(lock->name, strlen(lock->name),
-                                                     lock->holder, strlen(lock->holder));
-    consens_request_set_condition(request, CONSENS_IF_ABSENT, 0);
-    consens_request_set_ttl(request, lock->ttl_ms);
-    consens_request_set_wait(request, (uint32_t)smaller(wait_ms, CONSENS_WAIT_MAX_MS));
-    request->prepares_session = true; // or the release would first have to open it
-    return request;
-}
-
 /* `grant` is the acquisition that still waits, or NULL. Its TTL must not pass during the read. */
 static void report_holder(struct lock *lock, consens_future_t *grant)
 {
@@ -164,16 +166,13 @@ static int report_failure(struct lock *lock, const struct consens_answer *answer
 static void withdraw(struct lock *lock)
 {
     size_t name_bytes = strlen(lock->name);
-    consens_request_t *delete = consens_request_delete(lock->name, name_bytes);
-    consens_request_t *txn = consens_request_txn();
+    consens_request_t *txn = lock_keys_request_release(&lock->keys);
     consens_txn_if_bytes(txn, CONSENS_KEY_VALUE, lock->name, name_bytes, CONSENS_EQUAL,
                          lock->holder, strlen(lock->holder));
-    consens_txn_then(txn, delete);
     consens_request_set_timeout(txn, WITHDRAW_MS);
     consens_future_t *future = submit(lock, txn);
     (void)consens_future_get(future);
     consens_future_destroy(&future);
-    consens_request_destroy(&delete);
 }
 
 /* Waits until `end_ms` for the lock. Returns the exit code. */
@@ -183,7 +182,9 @@ static int acquire(struct lock *lock, uint64_t end_ms)
         uint64_t now_ms = clock_boot_ms();
         lock->renewed_ms = now_ms;
         lock->sent_ms = now_ms;
-        consens_request_t *request = request_lock(lock, minus(end_ms, now_ms));
+        consens_request_t *request = lock_keys_request_grant(&lock->keys, lock->holder);
+        uint64_t wait_ms = smaller(minus(end_ms, now_ms), CONSENS_WAIT_MAX_MS);
+        consens_request_set_wait(request, (uint32_t)wait_ms);
         if (!remote_set_options(lock->remote, request)) {
             consens_request_destroy(&request);
             return CLI_USAGE;
@@ -200,8 +201,8 @@ static int acquire(struct lock *lock, uint64_t end_ms)
         bool may_wait = answer->code == CONSENS_PRECONDITION_FAILED ||
                         answer->code == CONSENS_OUTCOME_UNKNOWN;
         int code = number != 0 ? CLI_SIGNALED + number : CLI_OK;
-        if (answer->code == CONSENS_CREATED) {
-            lock->created = answer->created_revision;
+        if (answer->code == CONSENS_OK && answer->result_count > 0) {
+            lock->created = answer->results[0]->created_revision;
         } else if (number == 0 && !answer->is_gone &&
                    (!may_wait || clock_boot_ms() >= end_ms)) {
             code = report_failure(lock, answer);
@@ -284,7 +285,7 @@ static bool indicates_loss(const struct consens_answer *answer)
 static bool release(struct lock *lock)
 {
     char text[128];
-    consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
+    consens_request_t *request = lock_keys_request_release(&lock->keys);
     uint64_t wait_ms = larger(lock->ttl_ms, RELEASE_MS_MIN);
     set_fence(lock, request);
     consens_request_set_timeout(request, (uint32_t)smaller(wait_ms, RELEASE_MS_MAX));
@@ -293,7 +294,7 @@ static bool release(struct lock *lock)
     bool is_lost = indicates_loss(answer);
     if (is_lost) {
         report(lock, "was lost before the command finished");
-    } else if (answer->code != CONSENS_DELETED) {
+    } else if (answer->code != CONSENS_OK) {
         (void)snprintf(text, sizeof text,
                        "could not be released (%s); it expires in %llu s", answer->word,
                        (unsigned long long)lock->ttl_ms / 1000);
@@ -322,20 +323,46 @@ static void handle_event(const struct consens_event *event, void *context)
     job_wake();
 }
 
-/* Starts the watch, or restarts it if a node has rejected it. */
-static void watch_key(struct lock *lock)
+/* Runs on the client's thread. */
+static void handle_prefix_event(const struct consens_event *event, void *context)
 {
-    if (lock->watch != NULL && !consens_future_is_done(lock->watch)) {
-        return;
+    struct lock *lock = context;
+    bool is_changed = event->kind == CONSENS_EVENT_RESET;
+    for (uint32_t i = 0; i < event->item_count; i++) {
+        is_changed = is_changed || lock_keys_may_compete(&lock->keys, event->items[i]);
     }
-    consens_request_t *request = consens_request_watch(lock->name, strlen(lock->name));
+    if (is_changed) {
+        atomic_store(&lock->needs_survey, true);
+        job_wake();
+    }
+}
+
+static consens_request_t *request_watch(const struct lock *lock, struct cs_view prefix)
+{
+    consens_request_t *request = consens_request_watch(prefix.data, prefix.bytes);
     consens_request_set_since(request, lock->created);
-    consens_request_set_exact(request);
     consens_request_set_keys_only(request);
-    consens_request_set_timeout(request, WATCH_MS);
-    consens_future_destroy(&lock->watch);
-    lock->watch = consens_watch(lock->client, request, handle_event, lock);
-    consens_request_destroy(&request);
+    consens_request_set_timeout(request, LOCK_NOTICE_MS);
+    return request;
+}
+
+/* Starts the watches, or restarts one that a node has rejected. */
+static void watch_keys(struct lock *lock)
+{
+    if (lock->watch == NULL || consens_future_is_done(lock->watch)) {
+        consens_request_t *request = request_watch(lock, view_of_text(lock->name));
+        consens_request_set_exact(request);
+        consens_future_destroy(&lock->watch);
+        lock->watch = consens_watch(lock->client, request, handle_event, lock);
+        consens_request_destroy(&request);
+    }
+    if (lock->prefix_watch == NULL || consens_future_is_done(lock->prefix_watch)) {
+        consens_request_t *request = request_watch(lock, lock->keys.prefix);
+        consens_future_destroy(&lock->prefix_watch);
+        lock->prefix_watch =
+            consens_watch(lock->client, request, handle_prefix_event, lock);
+        consens_request_destroy(&request);
+    }
 }
 
 static uint64_t term_ms_of(const struct lock *lock)
@@ -374,8 +401,8 @@ static void finish_renewal(struct lock *lock, struct renewal *renewal)
         lock->renewed_ms = larger(lock->renewed_ms, renewal->sent_ms);
         lock->has_renewed = true;
         set_deadline(lock);
-        if (lock->watch != NULL) { // hold() starts it
-            watch_key(lock);
+        if (lock->watch != NULL) {
+            watch_keys(lock);
         }
     } else if (indicates_loss(answer)) {
         lock->state = LOST;
@@ -417,6 +444,158 @@ static void renew(struct lock *lock)
     }
 }
 
+/* ---- other contenders --------------------------------------------------------------- */
+
+static bool is_over(const struct lock *lock)
+{
+    return lock->state != HELD ||
+           (lock->has_started ? !job_is_running(&lock->job) : lock->job.signal != 0);
+}
+
+static bool is_transient(const struct consens_answer *answer)
+{
+    return answer->is_retryable || answer->code == CONSENS_CHANGES_LOST;
+}
+
+/* Sends the request, and renews the lock until it has a response or is of no more use. */
+static consens_future_t *ask(struct lock *lock, consens_request_t *request)
+{
+    (void)remote_set_options(lock->remote, request); // acquire() has checked them
+    consens_future_t *future = consens_send(lock->client, request);
+    consens_future_then(future, job_wake_callback, NULL);
+    for (renew(lock); !consens_future_is_done(future); renew(lock)) {
+        if (is_over(lock)) {
+            (void)consens_future_cancel(future);
+        } else {
+            (void)job_wait(&lock->job, -1, 0, poll_ms_of(lock));
+        }
+    }
+    return future;
+}
+
+/*
+ * Reads the contenders, and returns the last response. A marker that was deleted, as by a clear of
+ * NAME/, is written again, and another survey is then due.
+ */
+static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
+{
+    consens_request_t *request = lock_keys_request_contenders(&lock->keys);
+    if (lock->watch == NULL) { // the watches will report all changes since the grant
+        consens_request_set_consistency(request, CONSENS_LOCAL);
+        consens_request_set_min_revision(request, lock->created);
+    }
+    consens_future_t *future = NULL;
+    const struct consens_answer *page = NULL;
+    *out = (struct lock_contenders){0};
+    do {
+        consens_future_destroy(&future);
+        future = ask(lock, request);
+        page = consens_future_get(future);
+        lock_keys_note_page(&lock->keys, page, out);
+    } while (consens_request_next_page(request, page));
+    consens_request_destroy(&request);
+    if (page->code == CONSENS_OK && out->marker_created == 0) {
+        request = lock_keys_request_marker(&lock->keys);
+        set_fence(lock, request);
+        consens_future_destroy(&future);
+        future = ask(lock, request);
+        consens_request_destroy(&request);
+        atomic_store(&lock->needs_survey, true);
+    }
+    const struct consens_answer *last = consens_future_get(future);
+    if (indicates_loss(last)) {
+        lock->state = LOST;
+    } else if (is_transient(last)) {
+        atomic_store(&lock->needs_survey, true);
+    }
+    return future;
+}
+
+static int report_rival(const struct lock *lock, const struct lock_contenders *contenders)
+{
+    struct error detail = {0};
+    (void)error_set(&detail, "is held by a client of etcd's API, with the key %s",
+                    contenders->oldest.text);
+    if (!lock->remote->is_json) {
+        report(lock, detail.text);
+        return CLI_CONFLICT;
+    }
+    const struct consens_answer answer = {
+        .code = CONSENS_PRECONDITION_FAILED,
+        .applied = CONSENS_APPLIED_NO,
+        .word = consens_code_word(CONSENS_PRECONDITION_FAILED),
+        .detail = detail.text};
+    return remote_check(lock->remote, &answer);
+}
+
+/* Renews the lock until `until_ms`, or until the contenders may have changed. */
+static void linger(struct lock *lock, uint64_t until_ms)
+{
+    watch_keys(lock);
+    while (!is_over(lock) && !atomic_exchange(&lock->needs_survey, false) &&
+           clock_boot_ms() < until_ms) {
+        uint64_t left_ms = minus(until_ms, clock_boot_ms());
+        (void)job_wait(&lock->job, -1, 0,
+                       (int)smaller(left_ms, (uint64_t)poll_ms_of(lock)));
+        renew(lock);
+    }
+}
+
+/*
+ * Waits until `end_ms` for earlier etcd clients. A former holder's grace is short, so it is waited
+ * out regardless. Returns CLI_OK also after a signal or a loss, which confirm() reports.
+ */
+static int await_turn(struct lock *lock, uint64_t end_ms)
+{
+    uint64_t ready_ms = 0;
+    int code = CLI_CONTINUE;
+    while (code == CLI_CONTINUE) {
+        struct lock_contenders contenders;
+        consens_future_t *future = survey(lock, &contenders);
+        const struct consens_answer *answer = consens_future_get(future);
+        const uint64_t now_ms = clock_boot_ms();
+        if (ready_ms == 0 && contenders.marker_created != 0) {
+            ready_ms = now_ms + contenders.grace_ms;
+        }
+        if (is_over(lock)) {
+            code = CLI_OK;
+        } else if (remote_exit_code(answer) != CLI_OK &&
+                   (!is_transient(answer) || now_ms >= end_ms)) {
+            code = remote_check(lock->remote, answer);
+        } else if (answer->code != CONSENS_OK) {
+            linger(lock, now_ms);
+        } else if (lock_keys_has_rival(&contenders) && now_ms >= end_ms) {
+            code = report_rival(lock, &contenders);
+        } else if (lock_keys_has_rival(&contenders)) {
+            console_say_waiting("lock", "for %.*s, held by a client of etcd's API",
+                                SHOWN_NAME_BYTES, lock->name);
+            linger(lock, end_ms);
+        } else if (now_ms < ready_ms) {
+            console_say_waiting("lock", "for the last holder of %.*s to end",
+                                SHOWN_NAME_BYTES, lock->name);
+            linger(lock, ready_ms);
+        } else {
+            code = CLI_OK;
+        }
+        consens_future_destroy(&future);
+    }
+    return code;
+}
+
+/* While the job runs, a rival can only have passed a marker that was deleted. */
+static void check_contenders(struct lock *lock)
+{
+    struct lock_contenders contenders;
+    consens_future_t *future = survey(lock, &contenders);
+    const struct consens_answer *answer = consens_future_get(future);
+    const int code = remote_exit_code(answer);
+    bool is_unmarked = code != CLI_OK && code != CLI_DENIED && !is_transient(answer);
+    if (!is_over(lock) && (is_unmarked || lock_keys_has_rival(&contenders))) {
+        lock->state = DISPLACED;
+    }
+    consens_future_destroy(&future);
+}
+
 /* ---- the command -------------------------------------------------------------------- */
 
 static void put_variable(const struct lock *lock,
@@ -443,10 +622,10 @@ static bool start(struct lock *lock)
                           .variables = variables,
                           .input = -1};
     set_deadline(lock);
-    bool is_started = job_start(&lock->job, &child);
+    lock->has_started = job_start(&lock->job, &child);
     buffer_fini(&own);
     buffer_fini(&all);
-    return is_started;
+    return lock->has_started;
 }
 
 /* Renews the lock until the job is over. Returns the exit code. */
@@ -454,10 +633,13 @@ static int hold(struct lock *lock)
 {
     struct child_job *job = &lock->job;
     job->awaits_survivors = true; // they must not run beside the next holder
-    watch_key(lock);
+    watch_keys(lock);
     while (job_is_running(job) && lock->state == HELD) {
         (void)job_wait(job, -1, 0, poll_ms_of(lock));
         renew(lock);
+        if (!is_over(lock) && atomic_exchange(&lock->needs_survey, false)) {
+            check_contenders(lock);
+        }
         bool is_late = job_is_running(job) && clock_boot_ms() >= term_ms_of(lock);
         if (lock->state == HELD && (is_late || job->is_overdue)) {
             lock->state = UNRENEWED;
@@ -468,15 +650,15 @@ static int hold(struct lock *lock)
     }
     job->awaits_survivors = false;  // waiting protects nobody once the lock is lost
     if (lock->state != UNRENEWED) { // otherwise the subreaper's deadline has passed
-        job_end(job, LOST_GRACE_MS);
+        job_end(job, LOCK_KILL_MS);
     }
     if (lock->state == DENIED) {
         error_add(&lock->denial, "; terminating the command");
     }
     report(lock, lock->state == DENIED ? lock->denial.text
-                 : lock->state == LOST
-                     ? "was lost; terminating the command"
-                     : "could not be renewed in time; terminating the command");
+                 : lock->state == UNRENEWED
+                     ? "could not be renewed in time; terminating the command"
+                     : "was lost; terminating the command");
     while (job_is_running(job)) {
         (void)job_wait(job, -1, 0, -1);
     }
@@ -521,6 +703,7 @@ static int run(struct lock *lock, uint64_t end_ms)
         client_bind(lock->client, false);
         int code = acquire(lock, end_ms);
         client_bind(lock->client, true); // in a new cluster, the token may be another's
+        code = code == CLI_OK ? await_turn(lock, end_ms) : code;
         code = code == CLI_OK ? confirm(lock) : code;
         bool is_missed = lock->state == LOST;
         if (code == CLI_OK) {
@@ -529,6 +712,8 @@ static int run(struct lock *lock, uint64_t end_ms)
         for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
             consens_future_destroy(&lock->renewals[i].future);
         }
+        consens_future_destroy(&lock->watch);
+        consens_future_destroy(&lock->prefix_watch);
         if (!is_missed) {
             return code;
         }
@@ -538,6 +723,7 @@ static int run(struct lock *lock, uint64_t end_ms)
         }
         lock->created = 0;
         lock->has_renewed = false;
+        atomic_store(&lock->is_deleted, false);
         lock->state = HELD;
     }
 }
@@ -575,15 +761,17 @@ int cli_run_lock(struct remote *remote)
     if (code != CLI_OK) {
         return code;
     }
+    lock_keys_init(&lock.keys, lock.name, lock.ttl_ms);
     job_open(&lock.job);
     code = inherit_fences(&lock, may_be_foreign);
     code = code == CLI_OK ? run(&lock, clock_boot_ms() + wait_ms) : code;
-    consens_future_destroy(&lock.watch);
-    if (lock.created != 0 && lock.state == HELD && !release(&lock)) {
+    bool has_key = lock.created != 0 && (lock.state == HELD || lock.state == DISPLACED);
+    if (has_key && !release(&lock)) {
         code = CLI_CONFLICT;
     }
     consens_client_destroy(&lock.client);
     buffer_fini(&lock.fences);
+    lock_keys_fini(&lock.keys);
     // A shell script stops at Ctrl-C only if its child died of SIGINT.
     job_close(&lock.job, code == CLI_SIGNALED + SIGINT ? SIGINT : 0);
     return code;

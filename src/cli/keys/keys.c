@@ -136,6 +136,12 @@ int cli_run_operation(struct remote *remote)
     uint32_t operation = remote->operation;
     struct cs_buffer value = {0};
     int64_t amount = 0;
+    const char *key = remote->arguments.values[0];
+    if (operation == OP_ADD && !remote->is_json && !terminal_is(stdout) &&
+        !console_check_name(remote->command, view_of_text(key), '\n',
+                            "nothing was written; use --json")) {
+        return CLI_USAGE;
+    }
     int code = at_apply(remote);
     if (code != CLI_OK) {
         return code;
@@ -145,7 +151,6 @@ int cli_run_operation(struct remote *remote)
         buffer_fini(&value);
         return CLI_USAGE;
     }
-    const char *key = remote->arguments.values[0];
     struct consens_request *request =
         request_of(operation, key, strlen(key), value.data, value.bytes);
     request->base.command.op.amount = amount;

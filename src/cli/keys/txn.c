@@ -52,6 +52,22 @@ static consens_request_t *build(const struct remote *remote,
     return parts[0];
 }
 
+/* print_text() would escape the key of such an add, and the result could name another key. */
+static bool check_keys(const struct remote *remote, const struct branches *branches)
+{
+    for (uint32_t i = 0; !remote->is_json && i < branches->total.operation_count; i++) {
+        const struct operation *step = &branches->operations[i];
+        if (step->number == OP_ADD && escape_safe_bytes(step->key) < step->key.bytes) {
+            log_message(
+                "consens txn: a line cannot hold a key with the prefix \"%s\", so "
+                "nothing was written; use --json",
+                console_show_key(step->key).text);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* NULL: the text is invalid, and an error was printed. */
 static consens_request_t *read_txn(const struct remote *remote, struct cs_view text)
 {
@@ -63,7 +79,7 @@ static consens_request_t *read_txn(const struct remote *remote, struct cs_view t
     _Static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
     if (in_json_read(text, &packed, reason) &&
         txn_unpack(view_of_buffer(&packed), storage, &branches, reason)) {
-        request = build(remote, &branches);
+        request = check_keys(remote, &branches) ? build(remote, &branches) : NULL;
     } else {
         log_message("consens txn: %s", reason);
     }

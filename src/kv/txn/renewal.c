@@ -79,6 +79,9 @@ bool kv_only_releases(const struct kv *kv, const struct command *command)
         return false;
     }
     for (uint32_t i = 0; i < branches.total.operation_count; i++) {
+        if (branches.operations[i].number == OP_TOUCH) {
+            continue; // of the marker (api/lock.h); a rate limit lets renewals pass, too
+        }
         if (branches.operations[i].number != OP_DELETE ||
             kv_get(kv, branches.operations[i].key, &item) != CS_OK ||
             (item.ttl_ms == 0 && item.lease == 0 && item.owner.bytes == 0)) {
