@@ -147,6 +147,7 @@ static void an_error_names_its_line_and_its_cause(void **state)
         {ETCD ",\"kvs\":[{\"key\":\"YQ==\",\"lease\":7}]}", "1: the key has a lease"},
         {"{\"key\":\"a\",\"flags\":42,\"value\":\"\"}", "1: the key has flags"},
         {"{\"key\":\"a\",\"flags\":18446744073709551615}", "1: the key has flags"},
+        {"{\"key\":\"a\",\"flags\":\"0\"}", "1: \"flags\" is not a number"},
         {"{\"a\":\"1\"}", "1: \"key\" is missing"},
         {"[{\"prefix\":\"d/\"}]", "1: this is a key prefix"},
         {"{\"key\":\"a\",\"value\":\"\",\"ttl_ms\":\"3s\"}", "1: \"ttl_ms\" is not"},

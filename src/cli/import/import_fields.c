@@ -294,6 +294,11 @@ static bool read_flags(const struct object *object, bool *out_is_lock)
 {
     struct reader reader = reader_over(object->values[FIELD_FLAGS], false);
     const uint64_t flags = reader_take_u64(&reader, UINT64_MAX);
+    struct reader text = reader_over(object->values[FIELD_FLAGS], false);
+    (void)reader_take_bytes(&text, SIZE_MAX);
+    if (!text.has_failed) {
+        return error_set(object->error, "\"flags\" is not a number: remove the quotes");
+    }
     *out_is_lock = has(object, FIELD_SESSION) || is_near(flags, CONSUL_LOCK) ||
                    is_near(flags, CONSUL_SEMAPHORE);
     return *out_is_lock || !has(object, FIELD_FLAGS) ||

@@ -47,7 +47,7 @@ int key_scan_run(const struct remote *remote,
         remote_explain_wait(remote, future);
         const struct consens_answer *page = consens_future_get(future);
         code = remote_check(remote, page);
-        if (page->code == CONSENS_CHANGES_LOST && !is_first && !remote->is_json) {
+        if (page->oldest_revision != 0 && !is_first && !remote->is_json) {
             log_message("consens %s: the history dropped the revision while its pages "
                         "were read; try again, or raise server/limits/history",
                         remote->command);
