@@ -83,7 +83,7 @@ is "curl's first --etag-compare" 200 "$(code --etag-compare "$work/etag" --etag-
 is "its second one" 304 "$(code --etag-compare "$work/etag" "$u/zero")"
 is "the plain check of a load balancer" 200 "$(code -0 -XOPTIONS "$u/")"
 is "OPTIONS *" 200 "$(code -XOPTIONS --request-target '*' "$u/")"
-is "curl takes the node for a proxy" 2 "$(curl -s -x "$u" http://name.localhost/zero)"
+is "curl takes the node for a proxy" 2 "$(curl -s --noproxy '' -x "$u" http://name.localhost/zero)"
 is "a page of another site writes" 403 "$(code -XPUT -H 'Host: site.test' -H 'Origin: http://site.test' "$u/zero" -d 3)"
 
 # The web page.

@@ -12,6 +12,7 @@
 
 #define INERT                                                                            \
     "Content-Security-Policy: sandbox; frame-ancestors 'none'\r\n"                       \
+    "Cross-Origin-Resource-Policy: same-origin\r\n"                                      \
     "X-Content-Type-Options: nosniff\r\n"
 #define EVENTS "text/event-stream"
 

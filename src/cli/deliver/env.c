@@ -20,8 +20,6 @@ enum {
     EXEC_SPARE_BYTES = 16 * 1024,     // for the paths of the program and its interpreter
 };
 
-extern char **environ;
-
 struct env {
     const struct remote *remote;
     uint64_t splay_ms;
