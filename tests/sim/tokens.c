@@ -101,17 +101,40 @@ static struct token_call draw_call(struct world *world)
     return call;
 }
 
+static bool push_call(struct world *world, struct node *node)
+{
+    const struct inbox_item item = {.kind = INBOX_REQUEST,
+                                    .index =
+                                        TOKEN_FIRST_CLIENT + world->tokens.call_count};
+    return world->tokens.call_count < TOKEN_CALLS_MAX && node_push(world, node, &item);
+}
+
 void tokens_act(struct world *world)
 {
     struct sim_tokens *tokens = &world->tokens;
     struct node *node =
         &world->nodes[random_below(&world->token_random, world->swarm.node_count)];
-    const struct inbox_item item = {.kind = INBOX_REQUEST,
-                                    .index = TOKEN_FIRST_CLIENT + tokens->call_count};
-    if (node_push(world, node, &item)) {
+    if (push_call(world, node)) {
         tokens->calls[tokens->call_count++] = draw_call(world);
     }
     plan(world);
+}
+
+/* Uses a token on the other nodes as soon as its removal is acknowledged: they may not know yet. */
+static void chase_removal(struct world *world, const struct node *origin, uint32_t token)
+{
+    struct sim_tokens *tokens = &world->tokens;
+    for (uint32_t seat = 0;
+         seat < world->swarm.node_count && world->now_us + QUIET_US < world->safety_us;
+         seat++) {
+        struct token_call call = {.operation = OP_GET,
+                                  .caller = token,
+                                  .variant = (uint32_t)random_draw(&world->token_random)};
+        maybe_administer(&call);
+        if (&world->nodes[seat] != origin && push_call(world, &world->nodes[seat])) {
+            tokens->calls[tokens->call_count++] = call;
+        }
+    }
 }
 
 bool tokens_is_client(uint64_t client)
@@ -264,6 +287,7 @@ static void note_change(struct world *world,
         fail(world, node, "I23", index, "it removes a token that was removed before");
     } else if (status == CS_DELETED) {
         token->removed_at = tokens->call_count;
+        chase_removal(world, node, call->target);
     }
 }
 

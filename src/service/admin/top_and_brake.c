@@ -1,7 +1,7 @@
 /*
  * top_and_brake.c - serves `consens top` and `consens brake`. Each node counts and limits its
  * callers in its own memory, so the request goes to all peers, and their reports are merged. It
- * bypasses the log, so it also works without a quorum.
+ * bypasses the log, so it works without a quorum for root, or if no credential is needed (U15).
  */
 #include "service/admin/top_and_brake.h"
 
