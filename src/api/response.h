@@ -108,7 +108,7 @@ struct response {
     // The responding node
     struct cs_view leader;
     struct cs_view durability; // empty: sync
-    uint64_t lag_ms; // since the node last had all that the leader reported as decided
+    uint64_t lag_ms; // the state has every write that was acknowledged longer ago (R4)
     bool knows_long_keys; // it has stored one; not sent
     bool sends_lag;       // true for local reads
     uint64_t cluster_id;  // this and the next two: only for requests of etcd's API

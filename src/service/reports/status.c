@@ -377,7 +377,7 @@ static void write_lag(const struct replica *replica, struct cs_buffer *out)
 {
     struct metric lag =
         metric_of(out, "gauge", "consens_lag_seconds",
-                  "Time since this node was last up to date with the leader.");
+                  "This node has every write that was acknowledged longer ago.");
     uint64_t lag_ms = replica_lag_ms(replica);
     if (lag_ms != RESPONSE_LAG_UNKNOWN) {
         metric_add_us(&lag, NULL, lag_ms * 1000);
