@@ -557,25 +557,25 @@ static int await_turn(struct lock *lock, uint64_t end_ms)
         if (ready_ms == 0 && contenders.marker_created != 0) {
             ready_ms = now_ms + contenders.grace_ms;
         }
-        if (is_over(lock)) {
+        const bool has_rival = lock_keys_has_rival(&contenders);
+        if (is_over(lock) ||
+            (answer->code == CONSENS_OK && !has_rival && now_ms >= ready_ms)) {
             code = CLI_OK;
         } else if (remote_exit_code(answer) != CLI_OK &&
                    (!is_transient(answer) || now_ms >= end_ms)) {
             code = remote_check(lock->remote, answer);
         } else if (answer->code != CONSENS_OK) {
             linger(lock, now_ms);
-        } else if (lock_keys_has_rival(&contenders) && now_ms >= end_ms) {
+        } else if (has_rival && now_ms >= end_ms) {
             code = report_rival(lock, &contenders);
-        } else if (lock_keys_has_rival(&contenders)) {
+        } else if (has_rival) {
             console_say_waiting("lock", "for %.*s, held by a client of etcd's API",
                                 SHOWN_NAME_BYTES, lock->name);
             linger(lock, end_ms);
-        } else if (now_ms < ready_ms) {
+        } else {
             console_say_waiting("lock", "for the last holder of %.*s to end",
                                 SHOWN_NAME_BYTES, lock->name);
             linger(lock, ready_ms);
-        } else {
-            code = CLI_OK;
         }
         consens_future_destroy(&future);
     }
