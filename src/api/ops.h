@@ -50,16 +50,19 @@ enum op_takes { // arguments, and groups of options (options.h)
     TAKES_WAIT = 1 << 11,
     TAKES_REVISION = 1 << 12, // consistency, min_revision
     TAKES_READING = 1 << 13,  // unless_revision
-    TAKES_PAGE = 1 << 14,     // after, limit
+    TAKES_AFTER = 1 << 24,
+    TAKES_PAGE = 1 << 14 | TAKES_AFTER, // also limit
     TAKES_KEYS = 1 << 15,
     TAKES_SINCE = 1 << 16, // since, exact, every
     TAKES_PART = 1 << 17,  // slot, offset
     TAKES_END = 1 << 18,   // makes the prefix a range (range.h)
-    TAKES_PAST = 1 << 19,  // revision, at, prefer_revision
+    TAKES_NAMED_REVISION = 1 << 25,
+    TAKES_PAST = 1 << 19 | TAKES_NAMED_REVISION, // also at, prefer_revision
     TAKES_LEASE = 1 << 20,
     TAKES_PREVIOUS = 1 << 21, // prev_item
     TAKES_SCOPE = 1 << 22,    // partial, all: its prefixes must pass prefix.h
     TAKES_UNDOABLE = 1 << 23,
+    TAKES_UNDO = 1 << 26, // struct undoing (request.h)
     CHANGES_KEY = TAKES_KEY | TAKES_CONDITION | TAKES_GUARD | TAKES_WAIT,
     READS_KEY = TAKES_KEY | TAKES_READING | TAKES_REVISION | TAKES_PAST | TAKES_WAIT,
 };
@@ -249,6 +252,10 @@ enum op_target { // of an HTTP request
     X(CALLERS, callers, 38, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_NOTHING,        \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(BRAKE, brake, 39, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,              \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+    X(UNDO, undo, 45, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ,                               \
+      TAKES_KEY | TAKES_PREFIX | TAKES_END | TAKES_SCOPE | TAKES_AFTER |                 \
+      TAKES_NAMED_REVISION | TAKES_UNDO,                                                 \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
     X(ERASE, erase, 46, LEVEL_ERASE, OP_IS_WRITE, NEEDS_ADMIN,                           \
       TAKES_KEY | TAKES_SESSION,                                                         \

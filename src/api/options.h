@@ -79,7 +79,7 @@ enum option_form { // in msgpack; in HTTP and on the command line
       CLI("min-revision", "N", TAKES_READING, "wait until the node has revision N"))     \
     X(UNLESS_REVISION, "unless_revision", TAKES_READING, FORM_NUMBER, 0, UINT64_MAX,     \
       OPTIONAL(unless_revision, has_unless_revision), NO_HTTP, NO_CLI)                   \
-    X(AFTER, "after", TAKES_PAGE, FORM_TEXT, 0, LIMIT_KEY_BYTES,                         \
+    X(AFTER, "after", TAKES_AFTER, FORM_TEXT, 0, LIMIT_KEY_BYTES,                        \
       TEXT(command.op.listing.after), HTTP("after", NO_HEADER, 0),                       \
       CLI("after", "KEY", 0, "start after KEY"))                                         \
     X(DELIMITER, "delimiter", TAKES_PAGE | TAKES_PREFIX, FORM_TEXT, 1, 1,                \
@@ -123,7 +123,7 @@ enum option_form { // in msgpack; in HTTP and on the command line
     X(OWNED_BY, "owned_by", TAKES_PAGE | TAKES_PREFIX, FORM_TEXT, 1, LIMIT_KEY_BYTES,    \
       TEXT(command.op.listing.owner), HTTP("owned-by", NO_HEADER, 0),                    \
       CLI("owned-by", "KEY", 0, "only the keys that KEY owns"))                          \
-    X(REVISION, "revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,                      \
+    X(REVISION, "revision", TAKES_NAMED_REVISION, FORM_NUMBER, 1, UINT64_MAX,            \
       NUMBER(past.revision), HTTP("revision", NO_HEADER, 0),                             \
       CLI("revision", "N", 0, "read the store as it was at revision N"))                 \
     /* In Unix seconds; HTTP and the command line parse their own forms. */              \
@@ -163,6 +163,24 @@ enum option_form { // in msgpack; in HTTP and on the command line
     /* The commands set this unless --force is given. */                                 \
     X(UNDOABLE, "undoable", TAKES_UNDOABLE, FORM_FLAG, 0, 0,                             \
       BOOL(must_be_undoable), HTTP("undoable", NO_HEADER, 0), NO_CLI)                    \
+    X(TTL_LEFT, "ttl_left_ms", TAKES_TTL | TAKES_LEASE, FORM_DURATION, 1, LIMIT_TTL_MS,  \
+      NUMBER(command.op.ttl_left_ms), NO_HTTP, NO_CLI)                                   \
+    /* Only delete takes both groups. */                                                 \
+    X(NO_CASCADE, "no_cascade", TAKES_FLAGS | TAKES_UNDOABLE, FORM_FLAG, 0, 0,           \
+      BIT(OPERATION_NO_CASCADE), NO_HTTP, NO_CLI)                                        \
+    X(BACK_TO, "back_to", TAKES_UNDO, FORM_NUMBER, 0, UINT64_MAX,                        \
+      OPTIONAL(undoing.back_to, undoing.has_back_to), HTTP("back-to", NO_HEADER, 0),     \
+      NO_CLI)                                                                            \
+    X(AS_OF, "as_of", TAKES_UNDO, FORM_NUMBER, 0, UINT64_MAX,                            \
+      OPTIONAL(undoing.as_of, undoing.has_as_of), HTTP("as-of", NO_HEADER, 0),           \
+      CLI("as-of", "N", 0, "skip the keys that have changed after revision N,\n"         \
+          "which is that of the preview"))                                               \
+    X(YES, "yes", TAKES_UNDO, FORM_FLAG, 0, 0,                                           \
+      BOOL(undoing.is_confirmed), HTTP("yes", NO_HEADER, 0), NO_CLI)                     \
+    X(ONLY_FREES, "only_frees", TAKES_UNDO, FORM_FLAG, 0, 0,                             \
+      BOOL(undoing.only_frees), NO_HTTP, NO_CLI)                                         \
+    X(STATE, "state", TAKES_UNDO, FORM_TEXT, 1, LIMIT_CLIENT_MESSAGE_BYTES,              \
+      TEXT(undoing.state), NO_HTTP, NO_CLI)                                              \
     X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
 // clang-format on
 

@@ -48,8 +48,8 @@ static bool has_options(const struct command *command)
 {
     const struct operation *operation = &command->op;
     return (operation->ttl_ms | operation->owner.bytes | operation->end.bytes |
-            operation->lease | operation->flags | command->condition |
-            command->fence.bytes) != 0;
+            operation->ttl_left_ms | operation->lease | operation->flags |
+            command->condition | command->fence.bytes) != 0;
 }
 
 static bool has_valid_options(const struct command *command, uint32_t takes)
@@ -58,6 +58,7 @@ static bool has_valid_options(const struct command *command, uint32_t takes)
     uint32_t conditions = (takes & TAKES_CONDITION) != 0 ? COMMAND_CONDITIONS : 1;
     return command->condition < conditions && command->fence.bytes <= LIMIT_KEY_BYTES &&
            operation->ttl_ms <= ((takes & TAKES_TTL) != 0 ? LIMIT_TTL_MS : 0) &&
+           operation->ttl_left_ms <= operation->ttl_ms &&
            operation->owner.bytes <= ((takes & TAKES_OWNER) != 0 ? LIMIT_KEY_BYTES : 0) &&
            operation->end.bytes <= ((takes & TAKES_END) != 0 ? LIMIT_KEY_BYTES : 0) &&
            (operation->lease == 0 || (takes & TAKES_LEASE) != 0) &&

@@ -36,6 +36,8 @@ enum operation_flags {
     OPERATION_PREV_ITEM = 4,
     OPERATION_KEEPS_VALUE = 8, // a key that exists keeps its value
     OPERATION_MUST_EXIST = 16, // otherwise the whole request is refused with CS_NO_KEY
+    // A deletion is refused if the key owns one that the request does not write or delete itself.
+    OPERATION_NO_CASCADE = 32,
 };
 
 struct listing {          // the options of a list
@@ -53,6 +55,7 @@ struct operation {   // fields that its row in ops.h does not take are empty or 
     struct cs_view key;
     struct cs_view value;
     uint64_t ttl_ms;      // 0: none
+    uint64_t ttl_left_ms; // until it first expires, at most the TTL; 0: the whole TTL
     struct cs_view owner; // empty: none
     int64_t amount;
     uint64_t flags;     // enum operation_flags
@@ -111,6 +114,17 @@ struct watching {   // the options of a watch
     uint64_t heartbeat_ms; // it gets a sync this often, even without changes; 0: rarely
 };
 
+struct
+    undoing { // the options of an undo, beside past.revision: the last one that it reverts
+    uint64_t back_to; // the revision to return to; without it, that before past.revision
+    uint64_t as_of;   // keys that have changed after this revision are skipped
+    struct cs_view state; // instead of revisions, a part of a backup (wire/undo.h)
+    bool has_back_to;
+    bool has_as_of;    // otherwise it is the current revision
+    bool is_confirmed; // the client is going to write the page
+    bool only_frees;
+};
+
 struct request {
     uint64_t ticket; // the caller's id for this request; the response repeats it
     struct command command;
@@ -126,6 +140,7 @@ struct request {
     bool is_lock_txn;       // txn_takes_lock()
     struct past past;
     struct watching watching;
+    struct undoing undoing;
     // It comes from etcd's API: README.md lists the effects.
     bool is_etcd;
     bool must_be_undoable; // it is refused if the history cannot hold what it deletes

@@ -38,6 +38,9 @@ uint32_t txn_operation_level(const struct operation *operation)
     if (operation_longest_key(operation) > LIMIT_SHORT_KEY_BYTES) {
         level = LEVEL_LONG_KEYS;
     }
+    if (operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0) {
+        level = LEVEL_UNDO;
+    }
     return row->level > level ? row->level : level;
 }
 

@@ -62,7 +62,7 @@ enum {
     LEVEL_REPLACED_USERS = 6,
     // An announcement has inner addresses, and may lack the URL of etcd's API (N3).
     LEVEL_INNER_ADDRESSES = 6,
-    // A put that brings back a deleted key with the rest of its TTL.
+    // A put that brings back a deleted key with the rest of its TTL, and a delete with no_cascade.
     LEVEL_UNDO = 7,
     // The operation erase, which removes a key's old values from every node's history.
     LEVEL_ERASE = 7,

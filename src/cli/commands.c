@@ -276,12 +276,14 @@ static const struct cli_command COMMANDS[] = {
       "usage: consens rollback PREFIX --at TIME|--revision N|--from BACKUP [OPTIONS]\n",
      .notes =
       "Changed keys get their old values, deleted keys return, and later keys are\n"
-      "deleted. Without --yes it only shows the difference. It skips and lists keys\n"
-      "that are written meanwhile, or have or had a TTL, an owner or a lease, and does\n"
-      "not delete keys that own others (exit code 3). If one transaction is too small,\n"
-      "it saves both states in TMPDIR or /var/tmp, and prints how to resume.\n"
-      "It ends with the command that confirms the preview, or takes the result back.\n",
-     .takes = TAKES_PAST | TAKES_END | TAKES_GUARD,
+      "deleted. Without --yes it only shows the difference, and ends with the command\n"
+      "that writes exactly that. A key with a TTL returns with the time that it had\n"
+      "left. It skips and lists keys that have changed since the preview, would have\n"
+      "expired, lack their owner or lease, or own keys that stay (exit code 3). A\n"
+      "large change takes several transactions; to continue it, repeat the command.\n"
+      "A state without keys needs --force.\n",
+     .takes = TAKES_PAST | TAKES_END | TAKES_GUARD | TAKES_SCOPE | TAKES_UNDO |
+              TAKES_UNDOABLE,
      .options = cli_rollback_options,
      .key_argument = 1,
      .run_client = cli_run_rollback},
@@ -292,9 +294,9 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Gives the keys that REVISION wrote or deleted their previous state, and skips\n"
       "those that have changed since. Without --yes it only shows the difference.\n"
-      "Without PREFIX it reads all keys. In other respects it works like rollback.\n"
-      "In place of REVISION, the directory that a large change has saved reverts that.\n",
-     .takes = TAKES_END | TAKES_GUARD,
+      "PREFIX limits it to some keys, and FIRST-LAST reverts several revisions. In\n"
+      "other respects it works like rollback.\n",
+     .takes = TAKES_END | TAKES_GUARD | TAKES_SCOPE | TAKES_UNDO | TAKES_UNDOABLE,
      .options = cli_undo_options,
      .key_argument = 2,
      .run_client = cli_run_undo},

@@ -130,6 +130,8 @@ static const struct {
     {" put ", " ignore-lease ", "--keep --must-exist"},
     {" put ", " ignore-value ", "--keep-value --must-exist, with '' as the value"},
     {" lock ", " timeout try ", "--wait TIME to limit the wait for the lock"},
+    {" rollback ", " resume ",
+     "the same command again, with --as-of N if it had that; it needs no directory"},
     {NULL, " rev ", "--revision N"},
     {NULL, " keys-only ", "--keys"},
     {NULL, " separator ", "--delimiter C"},

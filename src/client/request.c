@@ -87,6 +87,7 @@ static const enum option_id TEXT_OPTIONS[REQUEST_CONDITIONS] = {
     [REQUEST_OWNER] = OPTION_OWNER, [REQUEST_FENCE] = OPTION_FENCE,
     [REQUEST_ONCE] = OPTION_ONCE,   [REQUEST_AFTER] = OPTION_AFTER,
     [REQUEST_END] = OPTION_END,     [REQUEST_OWNED_BY] = OPTION_OWNED_BY,
+    [REQUEST_STATE] = OPTION_STATE,
 };
 
 /* Copies the key and the value to `storage`. */
@@ -275,7 +276,8 @@ bool request_names_revision(const struct consens_request *request)
     const struct request *base = &request->base;
     return request->compares_revision || base->command.condition_revision != 0 ||
            base->command.fence.bytes > 0 || base->min_revision != 0 ||
-           base->past.revision != 0 || base->past.preferred != 0;
+           base->past.revision != 0 || base->past.preferred != 0 ||
+           base->undoing.has_back_to || base->undoing.has_as_of;
 }
 
 bool request_suits_any_cluster(const struct consens_request *request)

@@ -20,6 +20,7 @@ enum request_text { // buffers besides the key and the value
     REQUEST_AFTER,
     REQUEST_END,
     REQUEST_OWNED_BY,
+    REQUEST_STATE,
     // The packed elements of a transaction:
     REQUEST_CONDITIONS,
     REQUEST_OPERATIONS,

@@ -212,6 +212,7 @@ static void connect_parts(struct service *service)
                                         .writes = &service->writes,
                                         .storage = &service->storage,
                                         .work = replica_turn_work(replica)};
+    service->reads.pins = &service->pins;
     service->reads.times.replica = replica;
     responder->misses.timeline = &service->reads.times.timeline;
     service->reads.times.wall_us =

@@ -9,12 +9,13 @@
  *   condition  94 what relation key operand      bin for VALUE and OWNER, else an integer
  *            | 95 what relation key operand end  the end is not empty
  *   operation  9x number key value ttl_ms owner amount flags extras   only those its row takes
- *   extras     9x end lease flags after owned_by limit delimiter keys count
- *              likewise, and flags only if the operation has none; absent if all are 0 or empty
+ *   extras     9x end lease flags after owned_by limit delimiter keys count ttl_left_ms
+ *              likewise, and flags only if the operation has none; absent if all are 0 or empty.
+ *              Only a put has ttl_left_ms, and only if it is not 0
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
  *
  * An end, extras, a read, and a flag or a condition that release 0.3.0 lacks need LEVEL_RANGES.
- * A long key needs LEVEL_LONG_KEYS.
+ * A long key needs LEVEL_LONG_KEYS. ttl_left_ms and the flag no_cascade need LEVEL_UNDO.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.
@@ -30,7 +31,7 @@ enum {
     CONDITION_FIELDS = 4,
     LISTING_FIELDS = 6,
     KNOWN_FLAGS = OPERATION_KEEPS | OPERATION_PREV | OPERATION_PREV_ITEM |
-                  OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST,
+                  OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST | OPERATION_NO_CASCADE,
 };
 
 static uint64_t fold_sign(int64_t amount)
@@ -69,6 +70,7 @@ static bool has_extras(const struct operation *operation, uint32_t takes)
 {
     const struct listing *listing = &operation->listing;
     return operation->end.bytes > 0 || operation->lease != 0 ||
+           operation->ttl_left_ms != 0 ||
            (has_flags_in_extras(takes) && operation->flags != 0) ||
            ((takes & TAKES_PAGE) != 0 &&
             (listing->after.bytes > 0 || listing->owner.bytes > 0 ||
@@ -97,7 +99,7 @@ static void put_condition(msgpack_packer *packer, const struct condition *condit
 static void
 put_extras(msgpack_packer *packer, const struct operation *operation, uint32_t takes)
 {
-    writer_put_array(packer, count_extras(takes));
+    writer_put_array(packer, count_extras(takes) + (operation->ttl_left_ms != 0 ? 1 : 0));
     if ((takes & TAKES_END) != 0) {
         writer_put_bytes(packer, operation->end);
     }
@@ -114,6 +116,9 @@ put_extras(msgpack_packer *packer, const struct operation *operation, uint32_t t
         writer_put_u64(packer, operation->listing.delimiter);
         writer_put_u64(packer, operation->listing.keys_only ? 1 : 0);
         writer_put_u64(packer, operation->listing.counts ? 1 : 0);
+    }
+    if (operation->ttl_left_ms != 0) {
+        writer_put_u64(packer, operation->ttl_left_ms);
     }
 }
 
@@ -262,8 +267,10 @@ static void
 take_extras(struct unpacking *unpacking, uint32_t takes, struct operation *out)
 {
     struct reader *reader = &unpacking->reader;
-    if (!reader_is_at_array(reader) ||
-        reader_take_array(reader, 0, UINT8_MAX) != count_extras(takes)) {
+    const bool is_array = reader_is_at_array(reader);
+    const uint32_t count = is_array ? reader_take_array(reader, 0, UINT8_MAX) : 0;
+    const bool has_ttl_left = out->number == OP_PUT && count == count_extras(takes) + 1;
+    if (!is_array || (count != count_extras(takes) && !has_ttl_left)) {
         fail_as_unknown(unpacking, "an option is unknown");
     }
     if ((takes & TAKES_END) != 0) {
@@ -282,6 +289,10 @@ take_extras(struct unpacking *unpacking, uint32_t takes, struct operation *out)
         out->listing.delimiter = (uint8_t)reader_take_u64(reader, UINT8_MAX);
         out->listing.keys_only = reader_take_u64(reader, 1) == 1;
         out->listing.counts = reader_take_u64(reader, 1) == 1;
+    }
+    out->ttl_left_ms = has_ttl_left ? reader_take_u64(reader, LIMIT_TTL_MS) : 0;
+    if (has_ttl_left && (out->ttl_left_ms == 0 || out->ttl_left_ms > out->ttl_ms)) {
+        fail(unpacking, "ttl_left_ms must be from 1 to ttl_ms");
     }
     if (!has_extras(out, takes)) {
         fail(unpacking, "the options of an operation are empty");

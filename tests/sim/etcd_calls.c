@@ -107,6 +107,7 @@ static struct operation draw_put(struct world *world)
         put.lease = 1 + draw_below(world, MODEL_LEASES);
     } else if (kind == 6) {
         put.ttl_ms = draw_life(world);
+        put.ttl_left_ms = draw_one_in(world, 2) ? put.ttl_ms / 2 : 0;
     }
     return put;
 }
@@ -136,6 +137,7 @@ static struct operation draw_owner_step(struct world *world)
     uint64_t kind = draw_below(world, 10);
     if (kind == 0) {
         step.number = OP_DELETE;
+        step.flags = draw_one_in(world, 3) ? OPERATION_NO_CASCADE : 0;
         return step;
     }
     step.value = draw_value(world);

@@ -359,7 +359,8 @@ static enum cs_status run_put(struct model *model,
         item->lease = put->lease;
         item->is_owned = put->owner.bytes > 0;
     }
-    item->deadline_ms = time_ms + item->ttl_ms;
+    item->deadline_ms =
+        time_ms + (put->ttl_left_ms > 0 ? put->ttl_left_ms : item->ttl_ms);
     item->created = is_new ? revision : item->created;
     item->modified = model->revision = revision;
     put_number(out, " version", ++item->version);
@@ -411,6 +412,13 @@ check_steps(const struct model *model, const struct operation *steps, uint32_t c
         }
         if (status == CS_OK && steps[i].number == OP_PUT) {
             status = check_put(model, &steps[i]);
+        }
+        // Only the owner's deletion has this flag, and it is the only step.
+        for (uint32_t key = 0; key < MODEL_KEYS; key++) {
+            if ((steps[i].flags & OPERATION_NO_CASCADE) != 0 &&
+                model->items[key].is_owned) {
+                status = CS_NO_OWNER;
+            }
         }
     }
     return status;

@@ -568,6 +568,13 @@ static int make_samples(void **state)
     raise_level(LEVEL_ERASE);
     APPLY("erase", CS_OK, .op = {.number = OP_ERASE, .key = TEXT("plain")},
           .generation = GENERATION_ANY);
+    APPLY(
+        "put-ttl-left", CS_CREATED,
+        .op = {.number = OP_PUT, .key = TEXT("back"), .ttl_ms = 9000, .ttl_left_ms = 70},
+        .generation = GENERATION_ANY);
+    APPLY("delete-no-cascade", CS_DELETED,
+          .op = {.number = OP_DELETE, .key = TEXT("back"), .flags = OPERATION_NO_CASCADE},
+          .generation = GENERATION_ANY);
     print_numbers(LEVEL_6_STATUSES, CS_STATUS_COUNT, LEVEL_6_CAUSES, CAUSES);
     kv_destroy(&samples.kv);
     return 0;

@@ -142,7 +142,10 @@ static void other_bytes_are_refused(void **state)
         {BYTES("\x91\x92\x90\x91\x92\x06\xc4\1k"), "an operation is"}, // no ttl
         {BYTES("\x91\x92\x90\x91\x93\x02\xc4\0\0"),
          "a key has 1 to 8192 bytes"}, // delete
-        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\x20"), "a flag is unknown"},
+        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\x40"), "a flag is unknown"},
+        {BYTES("\x91\x92\x90\x91\x97\1\xc4\1k\xc4\0\5\xc4\0\0\x92\0\5"), NULL},
+        {BYTES("\x91\x92\x90\x91\x97\1\xc4\1k\xc4\0\5\xc4\0\0\x92\0\6"),
+         "ttl_left_ms must"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         bool is_read = branches_unpack(rows[i].bytes, &room, &unpacked, &reason);

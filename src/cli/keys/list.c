@@ -56,8 +56,7 @@ struct list_output {
     consens_client_t *client;
     struct key_range range;
     struct spool spool;
-    FILE *file; // NULL: stdout
-    int code;   // of a printed error, or CLI_OK
+    int code; // of a printed error, or CLI_OK
     bool is_json;
     bool is_terminal;
     bool is_marked; // the first and the last line get the marks of an export
@@ -179,8 +178,7 @@ static void write_out(struct list_output *listing)
             buffer_append(&listing->table.rows, chunk.data, chunk.bytes);
             table_print(&listing->table);
         } else {
-            (void)fwrite(chunk.data, 1, chunk.bytes,
-                         listing->file != NULL ? listing->file : stdout);
+            (void)fwrite(chunk.data, 1, chunk.bytes, stdout);
         }
     }
     if (!is_read) {
@@ -258,22 +256,29 @@ static bool print_stored(void *context, const struct kv_item *item)
     return listing->code == CLI_OK;
 }
 
-/*
- * For --from: loads a backup into memory and lists its keys, without a cluster. It uses the highest
- * limits, because the settings of the backup's cluster are unknown.
- */
-static int print_backup(struct list_output *listing)
+/* It uses the highest limits, because the settings of the backup's cluster are unknown. */
+int list_load_backup(const char *command, const char *path, struct backup *out_backup)
 {
-    const struct remote *remote = listing->remote;
     const struct settings settings = {.limit_key_bytes = LIMIT_KEY_BYTES,
                                       .limit_value_bytes = LIMIT_VALUE_BYTES,
                                       .limit_memory_bytes = UINT64_MAX};
     struct progress_bar progress = progress_bar_of_stderr();
-    const struct backup_source source = {.path = remote->backup,
+    const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .progress = &progress};
-    struct backup backup = {0};
     struct error error = {0};
+    const int code = backup_check_wrapping(path, &error)
+                         ? backup_read(&source, out_backup, &error)
+                         : CLI_USAGE;
+    progress_bar_clear(&progress);
+    return code == CLI_OK ? code : console_fail(command, code, &error);
+}
+
+/* For --from: lists the keys of a backup, without a cluster. */
+static int print_backup(struct list_output *listing)
+{
+    const struct remote *remote = listing->remote;
+    struct backup backup = {0};
     for (int id = 0; id < OPTION_COUNT; id++) {
         if (remote->values[id] != NULL && id != OPTION_END && id != OPTION_DELIMITER &&
             id != OPTION_TIMEOUT) {
@@ -283,14 +288,9 @@ static int print_backup(struct list_output *listing)
             return CLI_USAGE;
         }
     }
-    int code = backup_check_wrapping(source.path, &error)
-                   ? backup_read(&source, &backup, &error)
-                   : CLI_USAGE;
-    progress_bar_clear(&progress);
+    const int code = list_load_backup(remote->command, remote->backup, &backup);
     if (code == CLI_OK) {
         kv_walk_from(backup.kv, listing->range.key, print_stored, listing);
-    } else {
-        log_message("consens %s: %s", remote->command, error.text);
     }
     backup_fini(&backup);
     return code;
@@ -399,14 +399,6 @@ int cli_run_list(struct remote *remote)
         // The last group comes after the last page, and must not shift the columns.
         listing.table = table_of(">    SIZE\t>    KEYS\tNAME");
     }
-    return print_keys(remote, &scan, &listing);
-}
-
-/* Exports to a file, for `rollback` and `undo`, which compare such exports. */
-int list_export(struct remote *remote, FILE *file)
-{
-    struct key_scan scan = {.wants_leases = true};
-    struct list_output listing = {.file = file, .is_json = true, .shows_progress = true};
     return print_keys(remote, &scan, &listing);
 }
 

@@ -1,16 +1,14 @@
 /*
- * list.h - `consens export` for other commands.
+ * list.h - loads a backup, for the commands that take --from.
  *
  * Thread: main only.
  */
 #ifndef CONSENS_CLI_KEYS_LIST_H
 #define CONSENS_CLI_KEYS_LIST_H
 
-#include "cli/remote/remote.h"
+#include "node/starting/backup.h"
 
-#include <stdio.h>
-
-/* Returns CLI_OK, or the exit code of a printed error. The caller checks the file for errors. */
-int list_export(struct remote *remote, FILE *file);
+/* Returns CLI_OK, or the exit code of a printed error. Call backup_fini() in any case. */
+int list_load_backup(const char *command, const char *path, struct backup *out_backup);
 
 #endif

@@ -77,6 +77,13 @@ uint64_t canvass_identify_anew(const struct remote *remote)
     return cluster;
 }
 
+/* Asks with a new client, because an earlier one refuses another cluster. */
+bool canvass_is_replaced(const struct remote *remote, uint64_t cluster)
+{
+    const uint64_t present = canvass_identify_anew(remote);
+    return present != 0 && cluster != 0 && present != cluster;
+}
+
 /*
  * Returns a client for this endpoint alone, or NULL. Each endpoint is tried once. An advertised
  * address may lead to another cluster, whose revisions mean nothing here.
@@ -100,11 +107,11 @@ bool canvass_is_readable(const struct consens_answer *answer)
 }
 
 /* Asks the cluster's nodes in turn. The first response that suffices replaces *future. */
-bool canvass_ask(struct canvass *canvass,
-                 const consens_request_t *request,
-                 bool (*suffices)(const struct consens_answer *answer),
-                 consens_future_t **future,
-                 struct endpoint *out_node)
+consens_client_t *canvass_ask(struct canvass *canvass,
+                              const consens_request_t *request,
+                              bool (*suffices)(const struct consens_answer *answer),
+                              consens_future_t **future,
+                              struct endpoint *out_node)
 {
     if (!canvass->has_listed) {
         canvass->has_listed = true;
@@ -122,12 +129,12 @@ bool canvass_ask(struct canvass *canvass,
             consens_future_destroy(future);
             *future = other;
             *out_node = canvass->target.endpoints.items[i];
-            return true;
+            return canvass->clients[i];
         }
         if (answer->is_retryable) { // it would delay each further question
             consens_client_destroy(&canvass->clients[i]);
         }
         consens_future_destroy(&other);
     }
-    return false;
+    return NULL;
 }

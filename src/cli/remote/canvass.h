@@ -21,6 +21,8 @@ struct canvass {
 uint64_t canvass_identify(consens_client_t *client);
 /* The same with a connection of its own. */
 uint64_t canvass_identify_anew(const struct remote *remote);
+/* True if another cluster than this one responds now. */
+bool canvass_is_replaced(const struct remote *remote, uint64_t cluster);
 
 /* Returns an exit code. Call canvass_close() in any case. */
 int canvass_open(const struct remote *remote, struct canvass *out);
@@ -31,12 +33,13 @@ bool canvass_is_readable(const struct consens_answer *answer);
 
 /*
  * Replaces *future by the first response that suffices, and sets `out_node` to the endpoint of its
- * node. False: no node that responds has one, and both are unchanged.
+ * node. Returns a client for that node, valid until the next call. NULL: no node that responds has
+ * one, and both are unchanged.
  */
-bool canvass_ask(struct canvass *canvass,
-                 const consens_request_t *request,
-                 bool (*suffices)(const struct consens_answer *answer),
-                 consens_future_t **future,
-                 struct endpoint *out_node);
+consens_client_t *canvass_ask(struct canvass *canvass,
+                              const consens_request_t *request,
+                              bool (*suffices)(const struct consens_answer *answer),
+                              consens_future_t **future,
+                              struct endpoint *out_node);
 
 #endif

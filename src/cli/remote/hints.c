@@ -152,19 +152,32 @@ size_t hints_complete(char text[LOG_LINE_BYTES])
 void hints_print(const struct remote *remote, struct hint hint)
 {
     const char *prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
-    (void)fprintf(stderr, "  %s", hints_program(stderr));
+    const char *end = remote->values[OPTION_END];
+    const struct key_range range = {view_of_text(prefix), view_of_text(end)};
+    const bool has_prefix = hint.undone == 0 || prefix[0] != '\0' || end != NULL;
+    (void)fprintf(stderr, "  %s%s", hints_program(stderr),
+                  hint.undone == 0 ? " rollback" : "");
     print_number("undo", hint.undone);
-    print_option(stderr, "undo", hint.saved);
-    (void)fputs(hint.undone == 0 && hint.saved == NULL ? " rollback" : "", stderr);
-    print_option(stderr, "--resume", hint.resume);
-    if (prefix[0] != '-') {
+    if (hint.last_undone > hint.undone) {
+        (void)fprintf(stderr, "-%llu", (unsigned long long)hint.last_undone);
+    }
+    if (has_prefix && prefix[0] != '-') {
         print_word(stderr, prefix);
+    }
+    if (has_prefix && prefix_find_refusal(range, (struct prefix_options){0}) != NULL) {
+        const bool is_partial =
+            prefix_find_refusal(range, (struct prefix_options){.is_partial = true}) ==
+            NULL;
+        (void)fputs(is_partial ? " --partial" : " --all", stderr);
     }
     print_file(stderr, "--from", hint.backup);
     print_option(stderr, "--at",
                  hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
     print_number("--revision", hint.revision);
-    print_option(stderr, "--end", remote->values[OPTION_END]);
+    print_option(stderr, "--end", end);
+    if (hint.has_as_of) {
+        (void)fprintf(stderr, " --as-of %llu", (unsigned long long)hint.as_of);
+    }
     print_option(stderr, "--timeout", remote->values[OPTION_TIMEOUT]);
     print_option(stderr, "--fence", hint.fence);
     (void)fputs(connection, stderr);
@@ -183,34 +196,23 @@ void hints_explain_backups(const struct remote *remote, uint64_t time_s)
                 (struct hint){.backup = HINTS_BACKUP_DIRECTORY, .time_s = time_s});
 }
 
-/*
- * Lists one key of the range, as a cheap test that the node can still read this revision (0: now).
- */
-consens_request_t *hints_request_revision(const struct remote *remote, uint64_t revision)
+static enum consens_code
+preview_undo(consens_client_t *client, const struct remote *remote, uint64_t revision)
 {
-    const char *prefix = remote->arguments.values[0];
-    consens_request_t *list = consens_request_list(prefix, strlen(prefix));
-    (void)remote_set_options(remote, list);
-    consens_request_set_limit(list, 1);
-    if (revision > 0) {
-        consens_request_set_revision(list, revision);
-    }
-    return list;
-}
-
-/* The history drops the oldest values first, so the first key stands for all. */
-bool hints_can_undo(const struct remote *remote,
-                    consens_client_t *client,
-                    uint64_t revision)
-{
-    consens_request_t *list = hints_request_revision(remote, revision - 1);
-    consens_future_t *future = remote_send(client, list);
-    const bool is_lost = consens_future_get(future)->code == CONSENS_CHANGES_LOST;
+    const char *prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
+    consens_request_t *undo = remote_request(OP_UNDO, prefix);
+    (void)remote_set_options(remote, undo);
+    consens_request_set_revision(undo, revision);
+    consens_future_t *future = remote_send(client, undo);
+    const enum consens_code code = consens_future_get(future)->code;
     consens_future_destroy(&future);
-    return !is_lost;
+    return code;
 }
 
-/* Tells a person how to undo a `clear`, after checking that the history still allows it. */
+/*
+ * The deleted keys may have owned others outside the prefix. So the command names no prefix, unless
+ * the caller may not read all keys.
+ */
 void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,
                          const struct consens_answer *cleared)
@@ -219,14 +221,13 @@ void hints_explain_clear(const struct remote *remote,
         view_is_text(view_of(cleared->value, cleared->value_bytes), "0")) {
         return;
     }
-    if (!hints_can_undo(remote, client, cleared->revision)) {
-        log_message("consens clear: the node's history no longer has the deleted keys. "
-                    "To get them from a backup, see going-back.md");
-    } else {
-        log_message(
-            "consens clear: to undo this, except for keys with a TTL, an owner or "
-            "a lease:");
-        hints_print(remote,
+    const struct remote everywhere = {.flags[OPTION_ALL] = true};
+    enum consens_code code = preview_undo(client, &everywhere, cleared->revision);
+    const bool is_confined = code == CONSENS_FORBIDDEN;
+    code = is_confined ? preview_undo(client, remote, cleared->revision) : code;
+    if (code != CONSENS_CHANGES_LOST) { // as after --force
+        log_message("consens clear: to undo this:");
+        hints_print(is_confined ? remote : &everywhere,
                     (struct hint){.undone = cleared->revision, .is_confirmed = true});
     }
 }

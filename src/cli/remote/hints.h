@@ -32,13 +32,14 @@ void hints_note(const struct remote *remote);
  */
 size_t hints_complete(char text[LOG_LINE_BYTES]);
 
-struct hint {           // 0 and NULL: the command has no such part
-    uint64_t undone;    // `undo N`
-    const char *saved;  // `undo DIR`; without either, the command is `rollback`
-    uint64_t revision;  // --revision
-    const char *backup; // --from
-    uint64_t time_s;    // --at, as Unix time
-    const char *resume;
+struct hint {             // 0 and NULL: the command has no such part
+    uint64_t undone;      // `undo N`; without it, the command is `rollback`
+    uint64_t last_undone; // `undo N-LAST`, if it is later
+    uint64_t revision;    // --revision
+    const char *backup;   // --from
+    uint64_t time_s;      // --at, as Unix time
+    uint64_t as_of;
+    bool has_as_of;
     const char *fence;
     bool is_forced;
     bool is_confirmed; // --yes
@@ -46,21 +47,14 @@ struct hint {           // 0 and NULL: the command has no such part
 
 /*
  * Prints one indented command to stderr. Its prefix is the first argument of `remote`, which also
- * gives --end.
+ * gives --end. It adds --partial or --all if the prefix needs that.
  */
 void hints_print(const struct remote *remote, struct hint hint);
 /* For a time that the history has lost: a sentence, and `rollback --from DIRECTORY --at TIME`. */
 void hints_explain_backups(const struct remote *remote, uint64_t time_s);
-/* Tells a terminal whether, and how, a successful `clear` can be undone. */
+/* Tells a terminal how a successful `clear` can be undone. */
 void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,
                          const struct consens_answer *cleared);
-
-/* A list of the first key of the command's range at this revision; 0 is the current one. */
-consens_request_t *hints_request_revision(const struct remote *remote, uint64_t revision);
-/* False if the history has lost the state before this revision. */
-bool hints_can_undo(const struct remote *remote,
-                    consens_client_t *client,
-                    uint64_t revision);
 
 #endif

@@ -51,8 +51,6 @@ struct delivery_options { // of `sync` and `env`
 
 struct rollback_options { // also of `undo`
     bool is_confirmed;
-    bool is_forced;
-    const char *resume;
 };
 
 struct import_options {      // each accepts one kind of loss

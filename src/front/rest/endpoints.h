@@ -13,6 +13,7 @@ bool read_serve_key(struct exchange *exchange);
 bool read_serve_list(struct exchange *exchange);
 bool write_serve(struct exchange *exchange);
 bool txn_serve(struct exchange *exchange);
+bool undo_serve(struct exchange *exchange);
 bool watch_serve(struct exchange *exchange);
 bool json_form_serve(struct exchange *exchange);
 

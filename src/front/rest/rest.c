@@ -80,7 +80,8 @@ static enum http_step plan(void *state, struct http_plan *out)
         return HTTP_STEP_FAILED;
     }
     out->is_stranger = auth_is_stranger(exchange);
-    out->is_write = op_is_write(route->operation);
+    out->is_write =
+        op_is_write(route->operation) || exchange->options.request.undoing.is_confirmed;
     out->user = exchange->user;
     // The other requests never wait for the cluster.
     if (op_row_of(route->operation)->kind != OP_IS_LOCAL) {
@@ -119,6 +120,8 @@ static bool dispatch(struct exchange *exchange)
                                        : read_serve_key(exchange);
     case ROUTE_TXN:
         return txn_serve(exchange);
+    case ROUTE_UNDO:
+        return undo_serve(exchange);
     case ROUTE_JSON:
         return json_form_serve(exchange);
     case ROUTE_STATUS:

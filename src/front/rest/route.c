@@ -47,6 +47,7 @@ static const struct {
     {"/-/leader", ROUTE_LEADER, OP_LEADER},
     {"/-/snapshot", ROUTE_SNAPSHOT, OP_SNAPSHOT},
     {"/-/txn", ROUTE_TXN, OP_TXN},
+    {"/-/undo", ROUTE_UNDO, OP_UNDO},
     {"/-/tokens", ROUTE_REPORT, OP_TOKENS},
     {"/-/whoami", ROUTE_REPORT, OP_WHOAMI},
     {"/-/callers", ROUTE_REPORT, OP_CALLERS},
@@ -427,7 +428,8 @@ bool route_set_key(struct route *route, struct cs_view key, struct refusal *refu
 bool route_is_data(const struct route *route)
 {
     return route->kind == ROUTE_KEY || route->kind == ROUTE_PREFIX ||
-           route->kind == ROUTE_TXN || route->kind == ROUTE_JSON;
+           route->kind == ROUTE_TXN || route->kind == ROUTE_UNDO ||
+           route->kind == ROUTE_JSON;
 }
 
 bool route_is_static(const struct route *route)

@@ -21,6 +21,7 @@ enum route_kind {
     ROUTE_KEY,
     ROUTE_PREFIX,
     ROUTE_TXN,
+    ROUTE_UNDO,
     ROUTE_JSON, // the body has the key
     ROUTE_STATUS,
     ROUTE_LIVE,

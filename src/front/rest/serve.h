@@ -79,6 +79,10 @@ struct exchange { // one request and its reply
     struct disk_usage *disk_usage; // of metrics.c; or NULL
     struct labels labels;
     struct http_reply reply;
+    struct {
+        bool has_page; // in `notes`
+        uint32_t attempts;
+    } undo;
     struct backup_download {
         struct share place;
         uint64_t slot;   // of the snapshot

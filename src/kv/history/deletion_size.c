@@ -19,7 +19,7 @@ static uint64_t history_bytes_of(uint64_t count, uint64_t bytes)
            smaller(count, bytes / TAKEN_BYTES_MIN) * sizeof(struct item);
 }
 
-static uint64_t measure_item(const struct item *item)
+uint64_t deletion_size_of_item(const struct item *item)
 {
     const struct kv_item view = item_view(item);
     return history_bytes_of(1, view.key.bytes + view.value.bytes) + view.owner.bytes;
@@ -53,8 +53,9 @@ static bool measure_range(struct deletion_size *size,
         const struct cs_view owner = item_view(item).owner;
         const bool counts_with_owner = owner.bytes > 0 && range_has(range, owner);
         size->branch_bytes +=
-            counts_with_owner ? 0
-                              : measure_item(item) + measure_owned(items, item_key(item));
+            counts_with_owner
+                ? 0
+                : deletion_size_of_item(item) + measure_owned(items, item_key(item));
         *work -= (int64_t)(2 * (WORK_OF_VISIT + visits_of_long_key(item->key_bytes)));
         if (*work <= 0) {
             size->after_bytes = item->key_bytes;
@@ -77,7 +78,7 @@ static bool measure_step(struct deletion_size *size,
     }
     const struct item *item = items_find(items, step->key);
     if (item != NULL && (effect == EFFECT_DELETES || effect == EFFECT_STORES)) {
-        size->branch_bytes += measure_item(item);
+        size->branch_bytes += deletion_size_of_item(item);
         size->branch_bytes +=
             effect == EFFECT_DELETES ? measure_owned(items, step->key) : 0;
     }

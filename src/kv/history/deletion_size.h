@@ -24,6 +24,11 @@ struct deletion_size { // all 0 at the start
     uint8_t after[LIMIT_KEY_BYTES]; // the last measured key of the step's range
 };
 
+struct item;
+
+/* Of one key that is deleted or overwritten, without the keys that it owns. */
+uint64_t deletion_size_of_item(const struct item *item);
+
 /* True if it has a delete or a clear, in any branch. */
 bool deletion_size_applies(const struct kv *kv, const struct command *command);
 /*

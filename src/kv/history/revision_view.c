@@ -468,6 +468,33 @@ uint64_t revision_view_skip(const struct history *history,
     return position + count;
 }
 
+bool revision_view_find_run(const struct history *history,
+                            uint64_t position,
+                            uint64_t end,
+                            struct revision_view_run *out_run,
+                            uint64_t *work)
+{
+    const uint32_t shortest = shortest_run(history);
+    const uint32_t count = next_run(
+        &(struct revision_view_walk){.position = position, .end = end}, shortest);
+    if (count < shortest) {
+        const uint64_t next = smaller((position | (shortest - 1)) + 1, end);
+        *out_run = (struct revision_view_run){.count = (uint32_t)(next - position)};
+        return true;
+    }
+    struct run *run = get_run(history->index, position, count);
+    history->index->was_used = true;
+    *out_run = (struct revision_view_run){run, count};
+    const bool is_built = run->groups != NULL;
+    *work += is_built ? WORK_OF_VISIT : build_run(run, history);
+    return is_built;
+}
+
+uint64_t revision_view_run_position(const struct revision_view_run *run, uint32_t rank)
+{
+    return run->sorted->first + run->sorted->entries[rank].offset;
+}
+
 /* ---- new keys ------------------------------------------------------------------------ */
 
 struct gap {

@@ -65,6 +65,21 @@ uint64_t revision_view_skip(const struct history *history,
                             struct revision_view_range range,
                             uint64_t *work);
 
+struct revision_view_run { // consecutive records; valid until the next trim
+    const struct run
+        *sorted; // by key, and then by position. NULL: the index has no run for them
+    uint32_t count;
+};
+
+/* Finds records from `position` on, before `end`. False: it has taken a step to build their run. */
+bool revision_view_find_run(const struct history *history,
+                            uint64_t position,
+                            uint64_t end,
+                            struct revision_view_run *out_run,
+                            uint64_t *work);
+/* The position of the record that has this rank in a sorted run. */
+uint64_t revision_view_run_position(const struct revision_view_run *run, uint32_t rank);
+
 /* ---- for the history ---- */
 
 struct past_index *revision_view_index_new(void);

@@ -159,6 +159,9 @@ static enum cs_status apply_put(struct kv *kv, struct change *change)
     } else {
         to.owner = operation->owner;
         set_ttl(&to, operation->ttl_ms, change->time_ms);
+        if (operation->ttl_left_ms != 0) {
+            to.deadline_ms = change->time_ms + operation->ttl_left_ms;
+        }
     }
     return write(kv, change, &to);
 }
@@ -393,6 +396,26 @@ check_lease(const struct kv *kv, uint64_t user, const struct operation *operatio
                                                                  : cause;
 }
 
+/* True if the key owns one that the request does not release. The request bounds its work. */
+static bool would_cascade(const struct kv *kv,
+                          struct cs_view key,
+                          const struct operation *(*find)(const void *request,
+                                                          struct cs_view key),
+                          const void *request)
+{
+    const struct owner *owner = expiries_find_owner(&kv->items.expiries, key);
+    struct expiry *owned = owner != NULL ? LIST_FIRST(&owner->owned) : NULL;
+    for (; owned != NULL; owned = LIST_NEXT(owned, owned)) {
+        const struct item *item = item_of_expiry(owned);
+        const struct operation *last = find(request, item_key(item));
+        if (last == NULL || op_effect(last->number) == EFFECT_CLEARS ||
+            operation_keeps_owner(last, item)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum kv_reason operation_check(const struct kv *kv,
                                uint64_t user,
                                const struct operation *operation,
@@ -403,6 +426,10 @@ enum kv_reason operation_check(const struct kv *kv,
     if ((operation->flags & OPERATION_MUST_EXIST) != 0 &&
         items_find(&kv->items, operation->key) == NULL) {
         return REASON_KEY_MISSING;
+    }
+    if ((operation->flags & OPERATION_NO_CASCADE) != 0 &&
+        would_cascade(kv, operation->key, find, request)) {
+        return REASON_WOULD_CASCADE;
     }
     if (operation->owner.bytes > 0 &&
         !operation_keeps_owner(operation, items_find(&kv->items, operation->key))) {

@@ -91,6 +91,9 @@ static const struct {
          "the cluster has 7 members, which is the maximum: remove one first"},
     [REASON_TOO_MANY_LEARNERS] = {CS_CHANGE_REFUSED,
                                   "the cluster has too many learners: promote one first"},
+    [REASON_WOULD_CASCADE] =
+        {CS_NO_OWNER,
+         "the key owns other keys, which no_cascade forbids to delete with it"},
 };
 
 enum cs_status reason_status(enum kv_reason reason)

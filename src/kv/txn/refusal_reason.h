@@ -45,6 +45,7 @@ enum kv_reason { // append only: stored responses contain these numbers
     REASON_ENTRY_STAGE,
     REASON_TOO_MANY_MEMBERS,
     REASON_TOO_MANY_LEARNERS,
+    REASON_WOULD_CASCADE,
     CAUSES,
 };
 

@@ -25,6 +25,7 @@ static void add_operation(const struct kv *kv,
         }
     } else if (kv_may_renew(operation)) {
         lower(&renewal->ttl_ms, operation->ttl_ms);
+        lower(&renewal->ttl_ms, operation->ttl_left_ms);
         if (kv_get(kv, operation->key, &item) == CS_OK) {
             lower(&renewal->ttl_ms, item.ttl_ms);
             lower(&renewal->deadline_ms, item.deadline_ms);

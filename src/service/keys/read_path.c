@@ -3,6 +3,7 @@
 #include "base/marks.h"
 #include "base/work.h"
 #include "kv/pace.h"
+#include "service/results/undo_reads.h"
 #include "wire/branches.h"
 
 enum { SLICES_PER_TURN = 4 }; // of the budget; a full page usually fits into one
@@ -25,6 +26,7 @@ static struct state_read read_of(const struct request *request)
     return (struct state_read){.op = request->command.op,
                                .branches = request->command.branches,
                                .past = past,
+                               .undoing = request->undoing,
                                .user = request->command.user,
                                .is_etcd = request->is_etcd,
                                .wants_leases = request->wants_leases,
@@ -74,7 +76,7 @@ try_read(struct read_path *reads, struct state_read *read, struct response *out_
     out_response->work = work;
     uint64_t wanted =
         read->past.revision != 0 ? read->past.revision : read->past.preferred;
-    if (wanted != 0 && wanted != out_response->revision) {
+    if (wanted != 0 && wanted != out_response->revision && read->op.number != OP_UNDO) {
         history_misses_note(&reads->responder->misses, reads->replica, MISS_READ, wanted);
     }
     return is_done;
@@ -93,6 +95,10 @@ static void complete(struct read_path *reads,
         uint64_t written = response->result.item_revision;
         response->time_s = timeline_find_time(
             &reads->times.timeline, written != 0 ? written : response->revision);
+    }
+    // The writes of a long undo must not push the rest of it out of the history.
+    if (read->undoing.is_confirmed && response->result.status == CS_OK) {
+        revision_pins_note_undo(reads->pins, undo_reads_since(read), response->has_more);
     }
     reads->answered_count++;
     reads->work -= (int64_t)(response->result.value.bytes / WORK_COPIED_BYTES);
@@ -213,6 +219,10 @@ static void begin_read(struct read_path *reads, struct waiter *waiter, bool has_
     struct response response;
     if (try_read(reads, &waiter->read, &response)) {
         respond_or_hold(reads, waiter, &response);
+        return;
+    }
+    if (waiter->operation == OP_UNDO) { // the history keeps its progress
+        defer_to_lane(reads, waiter);
         return;
     }
     const struct page_query query = read_query(&waiter->read);

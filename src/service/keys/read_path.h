@@ -15,6 +15,7 @@
 #ifndef CONSENS_SERVICE_READ_PATH_H
 #define CONSENS_SERVICE_READ_PATH_H
 
+#include "service/keys/revision_pins.h"
 #include "service/keys/write_path.h"
 #include "service/times/timekeeper.h"
 
@@ -26,6 +27,7 @@ struct read_path {
     struct long_polls *polls;
     struct barrier *barrier;
     struct write_path *writes; // explains the outcome of a transaction
+    struct revision_pins *pins;
     struct timekeeper times;
     int64_t work;              // budget left in this turn
     struct waiter_lanes ready; // waiting only for budget, or for their front (Q6)

@@ -66,6 +66,16 @@ bool revision_pins_note(struct revision_pins *pins,
     return operation == OP_CANCEL || operation == OP_READY;
 }
 
+void revision_pins_note_undo(struct revision_pins *pins, uint64_t revision, bool has_more)
+{
+    const uint64_t id = UINT64_MAX - revision; // the ids of ranges count up from 1
+    struct revision_pin *pin = revision > 0 ? find_or_add(pins, id) : NULL;
+    if (pin != NULL) {
+        pin->step = (struct scan_step){.id = id, .revision = revision};
+        pin->until_ms = has_more ? replica_now_ms(pins->replica) + UNDO_PIN_IDLE_MS : 0;
+    }
+}
+
 void revision_pins_flush(struct revision_pins *pins, uint64_t now_ms)
 {
     if (pins->count == 0 && pins->revision == 0) {

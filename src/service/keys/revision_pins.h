@@ -6,6 +6,8 @@
  * room. Once that costs more than buffers for the rests, or soon would leave no room for them, each
  * range gets a warning. It then reads on without waiting for its client, and ends its pin.
  *
+ * An undo of several pages has a pin, too (V9).
+ *
  * Thread: engine only.
  */
 #ifndef CONSENS_SERVICE_KEYS_REVISION_PINS_H
@@ -16,6 +18,7 @@
 enum {
     REVISION_PINS_MAX = 4096,     // further ranges depend on the history's own size
     PIN_IDLE_MS = 10 * 60 * 1000, // since the range's last request
+    UNDO_PIN_IDLE_MS = 60 * 1000,
 };
 
 struct revision_pins {
@@ -35,6 +38,10 @@ void revision_pins_fini(struct revision_pins *pins);
 bool revision_pins_note(struct revision_pins *pins,
                         uint64_t client,
                         const struct request *request);
+/* Keeps the revision to which an undo goes back, until its last page. Revision 0 needs no pin. */
+void revision_pins_note_undo(struct revision_pins *pins,
+                             uint64_t revision,
+                             bool has_more);
 /* Call before commands are applied. It needs no tick: the history of an idle node is constant. */
 void revision_pins_flush(struct revision_pins *pins, uint64_t now_ms);
 

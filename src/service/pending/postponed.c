@@ -47,6 +47,7 @@ static struct postponed_request *copy_request(const struct request *request)
         &copy.command.op.listing.after,
         &copy.command.op.listing.owner,
         &copy.command.op.end,
+        &copy.undoing.state,
         &copy.caller.credential,
         &copy.caller.address,
     };

@@ -424,7 +424,8 @@ bool responder_must_wait(const struct responder *responder,
                          struct cs_view key)
 {
     const struct service_callbacks *callbacks = &responder->callbacks;
-    return (operation == OP_LIST || operation == OP_TXN || operation == OP_GET) &&
+    return (operation == OP_LIST || operation == OP_TXN || operation == OP_UNDO ||
+            operation == OP_GET) &&
            callbacks->is_congested != NULL &&
            callbacks->is_congested(callbacks->context, client) &&
            (operation != OP_GET || has_large_value(responder->replica, key));

@@ -6,6 +6,7 @@
 #include "kv/pace.h"
 #include "service/results/auth_reads.h"
 #include "service/results/lease_reads.h"
+#include "service/results/undo_reads.h"
 #include "wire/client_response.h"
 #include "wire/user.h"
 
@@ -16,8 +17,8 @@ enum { JSON_VISIT_BYTES = 8 }; // writing them costs as much as visiting a key
 void read_keep(struct state_read *read, struct cs_buffer *storage)
 {
     struct operation *op = &read->op;
-    struct cs_view *views[] = {&op->end, &op->listing.after, &op->listing.owner,
-                               &read->branches, &op->key};
+    struct cs_view *views[] = {&op->end,        &op->listing.after,   &op->listing.owner,
+                               &read->branches, &read->undoing.state, &op->key};
     const size_t count = sizeof views / sizeof(struct cs_view *);
     size_t bytes = 0;
     for (size_t i = 0; i < count; i++) {
@@ -234,6 +235,9 @@ bool read_try(const struct replica *replica,
     *out_response = (struct response){0};
     memory->page.bytes = 0;
     *work += WORK_OF_STEP;
+    if (read->op.number == OP_UNDO) {
+        return undo_reads_serve(replica, read, memory, work, out_response);
+    }
     choose_revision(replica_state(replica), read, &memory->message, out_response);
     if (out_response->result.status != CS_OK) {
         return true;

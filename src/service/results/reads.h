@@ -15,6 +15,7 @@ struct state_read { // the part of a request that determines its result
     struct operation op;
     struct cs_view branches; // of a transaction that only reads
     struct past past;
+    struct undoing undoing;
     uint64_t user;
     bool is_etcd;
     bool wants_leases;

@@ -133,6 +133,7 @@ def check_prefixes():
     check(400, "DELETE", "/", "?recurse=")
     check(200, "DELETE", "/", "?recurse=&prefix=openapi/n&partial=&undoable=")
     revision = int(check(200, "DELETE", "/{prefix}/", "?recurse=&prev-item=").headers["Consens-Revision"])
+    check(200, "POST", "/-/undo", f"?revision={revision}")
     check(200, "GET", "/{prefix}/", f"?watch=&prev-item=&since={revision - 1}", events=2)
     check(410, "GET", "/{prefix}/", f"?watch=&every=&since={revision + 1000}")
 

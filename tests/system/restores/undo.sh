@@ -65,9 +65,8 @@ is 'a damaged backup gives no key' 65 "$(consens export --from cut.snapshot 2>ou
 is 'a backup has no past' 2 "$(consens export --from keys.snapshot --revision 1 2>out; echo $?)"
 wanted=$(contents)
 revision=$(consens clear app/ --json | jq .revision)
-like 'undo skips a leased key' "^skip   app/leased: .* $((keys - 1)) created" "$(follow '^consens undo .*--yes' 2>out | paste -sd' ')"
-consens import deleted.json --if-absent --keep-leases >out 2>&1
-is '... which import adds' "$wanted" "$(contents)"
+like 'undo brings back a leased key' "^$keys created" "$(follow '^consens undo .*--yes' 2>out)"
+is '... with its lease' "$wanted" "$(contents)"
 consens put app/later 1 >out
 like 'rollback shows what it would discard' '^delete app/later' "$(follow '^consens rollback .*--revision')"
 like '... also for a backup' '^0 to create, 1 to update, 1 to delete, 1 to skip' "$(follow '^consens rollback .*--from')"
@@ -78,7 +77,7 @@ free_ports 1 && etcd_ports=() && start 0 CONSENS_LIMITS_HISTORY=16M && until_tru
 CONSENS_ENDPOINTS=$(url 0) log=node-0.log
 head -c 1000000 /dev/urandom >value
 code -XPUT "$(url 0)/app/[1-20]?ttl=1h" --data-binary @value >out
-{ consens put app/0 owned --owner app/9 && consens snapshot save keys.snapshot && consens clear app/; } >out
+{ consens put app/0 owned --owner app/9 && consens snapshot save keys.snapshot && consens clear app/ --force; } >out
 find_revision 'address=127.0.0.1 deleted=21'
 like 'the history has lost it' changes_lost "$(follow 'export .*--revision' 2>&1)"
 is 'the backup has it' '21 keys' "$(follow '^consens export .*--from' && follow 'import .*leases$')"

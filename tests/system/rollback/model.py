@@ -130,7 +130,7 @@ def check_seed(seed):
         return {key: chance.choice([None] * 6 + ["", "a", "b", "c"] * 3 + ["ttl"])
                 for key in chance.sample(keys, min(count, len(keys)))}
 
-    node.call("clear", "")
+    node.call("clear", "", {"all": True})
     wanted = changed(draw(len(keys)), {"p/kept": "1"})
     source = ["--revision", str(node.write(wanted))]
     is_undo = seed % 3 == 0
@@ -145,13 +145,11 @@ def check_seed(seed):
     revision = node.write(mistake)
     before = changed(wanted, mistake)
     differing = {key for key in mistake if key.startswith("p/") and wanted.get(key) != before.get(key)}
-    expiring = {key for key in differing if has_ttl(wanted.get(key)) or has_ttl(before.get(key))}
-    others, early = {}, set()
+    others, early = {}, {}
     faults = chance.choices([None] * 4 + ["command killed before", "command killed after"] * 2 +
                             ["node killed after"], k=5)
 
     def write_others():
-        # No revision shows that a missing key has existed in between.
         changes = {key: None if key in before and chance.random() < 0.3 else f"other {len(others)}"
                    for key in chance.sample(keys, 3)}
         node.write(changes)
@@ -164,48 +162,45 @@ def check_seed(seed):
             write_others()
         if not early:
             early.update(others)
-        with open("stderr") as err:
-            can_resume = "--resume" in err.read() or "--resume" in command
-        fault = faults.pop()
-        return fault if can_resume else None
+        return faults.pop()
 
     if is_undo:
         write_others()
     command = [PROGRAM, *(["undo", str(revision)] if is_undo else ["rollback", *source]), "p/"]
-    assert run(command, None)[0] == 0 and contents() == changed(before, others), "a preview wrote"
-    command.append("--yes")
+    code, _, err = run(command, None)
+    assert code == 0 and contents() == changed(before, others), "a preview wrote"
+    command = shlex.split(err.splitlines()[-1])
+    write_others()
+    was_interrupted = False
     for _ in range(6):
         code, skipped, err = run(command, intrude)
         if code >= 0 and "To continue" not in err:
             break
         seen["resumed"] += 1
-        command = next((shlex.split(line) for line in err.splitlines() if "--resume" in line), command)
-    model = changed(before, {**{key: wanted.get(key) for key in differing - expiring}, **others})
+        was_interrupted = True
+    model = changed(before, {**{key: wanted.get(key) for key in differing}, **others})
     assert contents() == model, sorted(set(contents().items()) ^ set(model.items()))[:4]
-    missed = {key for key in expiring | (early & differing) if model.get(key) != wanted.get(key)}
-    assert missed <= skipped <= expiring | set(others), (missed - skipped, skipped - expiring - set(others))
+    missed = {key for key in differing & set(early) if wanted.get(key) not in (early[key], model.get(key))}
+    assert missed <= skipped <= set(others), (missed - skipped, skipped - set(others))
     assert code == (3 if skipped else 0), (code, err)
-    seen["concurrent writes reported"] += len(skipped - expiring)
-    if "to take this back" in err:
+    seen["concurrent writes reported"] += len(skipped)
+    if "to take this back" in err and not was_interrupted:
         assert run(shlex.split(err.splitlines()[-1]), lambda: None)[0] in (0, 3)
+        assert contents() == changed(before, others), "the result was not taken back"
         seen["taken back"] += 1
-    # Deleting a key that the command has already deleted leaves no trace.
-    unknown = {key: None for key in differing if key in others and others[key] is None and wanted.get(key) is None}
-    assert changed(contents(), unknown) == changed(before, others), "the result was not taken back"
 
 
 def check_late_owner(count, has_owners):
     """p/0 gains an owned key after the command has asked for those. Returns the result of run()."""
-    node.call("clear", "")
+    node.call("clear", "", {"all": True})
     past = node.write({"p/kept": "1"})
     node.write({f"p/{i}": "1" for i in range(count)})
     if has_owners:
         node.call("put", "owned", "1", {"owner": "p/kept"})
     attempts = iter(range(10))
-    last = 0 if not has_owners else 1 if count < 100 else 2  # each tries another guard
 
     def intrude():
-        if next(attempts) == last:
+        if next(attempts) == 0:
             assert node.call("put", "far", "1", {"owner": "p/0"})[1] == "created"
 
     return run([PROGRAM, "rollback", "p/", "--revision", str(past), "--yes"], intrude)
@@ -215,12 +210,10 @@ node = Store()
 node.start()
 try:
     direct("ls", "--count")
-    for case in (450, False), (5, True):
+    for case in (450, False), (5, True), (450, True):
         result = check_late_owner(*case)
         assert result[:2] == (3, {"p/0"}) and result[2].startswith("consens rollback: to take this back"), result
         assert set(contents()) - {"owned"} == {"far", "p/0", "p/kept"}
-    result = check_late_owner(450, True)
-    assert result[0] == 3 and '"far"' in result[2], result
     for number in range(int(sys.argv[3]), int(sys.argv[3]) + int(sys.argv[4])):
         print("seed", number, flush=True)
         check_seed(number)

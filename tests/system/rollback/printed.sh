@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The preview of `rollback` and `undo`, and each command that they print: also from backups, and at the quota.
-# needs: time; quicker: test_cli_rollback_diff.c and test_cli_rollback_states.c
+# needs: time; quicker: test_cli_rollback_diff.c and test_kv_undo.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" && free_ports 1 && mkdir tmp backups || exit 1
@@ -41,7 +41,7 @@ done
 run rollback a/ --at '2020-01-01 10:40'
 follow
 like 'a lost time leads to the backup before it' 'using backups/consens-20200101T100000Z.* 40m00s further back' "$(head -1 err)"
-like '... whose file confirms' 'from backups/consens-20200101T100000Z.snapshot --endpoints' "$(tail -1 err)"
+like '... whose file confirms' 'from backups/consens-20200101T100000Z.snapshot --as-of [0-9]+ --endpoints' "$(tail -1 err)"
 follow
 is '... and is written' "$good" "$(contents a/)"
 like 'export takes a time too' 'pool: 20' "$(c export --from backups --at '2020-01-01 11:00' 2>err)"
@@ -83,20 +83,21 @@ run put q/a00 1 && bad=$(sizes)
 run rollback q/a --end q/a0900 --from file --yes --timeout 500ms
 is 'a small rollback that does not fit deletes nothing' "$bad" "$(sizes)"
 run rollback q/ --from file --yes --fence gone=1
-sed -i "s/ --fence 'gone=1'//" err && like 'a refused rollback can be resumed' ' --resume ' "$(tail -1 err)"
+like 'the command that continues keeps the fence' " --as-of .* --fence 'gone=1'" "$(<err)"
+grep -m1 -e --as-of err | sed "s/ --fence 'gone=1'//" >line && mv line err
 follow
-is '... at the quota' "0 $good" "$? $(contents q/)"
+is '... and works at the quota' "0 $good" "$? $(contents q/)"
 
 # ---- another cluster, with a short history
 run clear q/ && exhaust
-run rollback q/a --from file --yes --timeout 1m &
+run rollback q/a --partial --from file --yes --timeout 1m &
 waiting=$!
-until_true 30 grep -qe --resume err
+until_true 30 grep -qe --as-of err
 kill_nine 0
 rm -r "consens-data-${ports[0]}"
 start 0 CONSENS_LIMITS_HISTORY=8M
 wait $waiting
-like 'a new cluster gets no advice to resume' 'cannot be resumed' "$(tail -1 err)"
+like 'a new cluster gets no advice to continue' 'cannot be continued|nothing was written' "$(tail -1 err)"
 run rollback a/ --from backups --yes
 like '... and no backup of the old one' "^4 .*another cluster's" "$? $(<err)"
 run put a/file good && run snapshot save backups/consens-20200102T100000Z.snapshot
@@ -105,8 +106,7 @@ for i in {1..9}; do run put "q/$i" --file large; done
 run rollback q/ --from backups
 follow
 is 'the confirmation has --force where that is needed' '0 0' "$? $(c ls q/ --count)"
-follow
-is 'one transaction that exceeds the history is taken back' '0 9' "$? $(c ls q/ --count)"
+is '... and no way back is promised' '' "$(<err)"
 run undo "$spoiled" a/
 follow && follow
 is 'a lost revision leads to the backup before it' good "$(c get a/file)"

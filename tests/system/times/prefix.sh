@@ -58,7 +58,7 @@ for _ in {1..20}; do on 0 put other --file value --quiet; done
 is 'beyond the history, the last writes remain' '5 put 1 key app/\x1b\n|' "$(writes app/ --since "$since")"
 like '... with a warning and the command for a backup' \
     "history begins at .*no deletions.* rollback app/ --from /var/backups/consens --at $since " "$(paste -s err)"
-like '... which a key gets too' '^0: .* rollback apt --from /var/backups/consens --at 2' "$(outcome on 0 history apt)"
+like '... which a key gets too' '^0: .* rollback apt --partial --from /var/backups/consens --at 2' "$(outcome on 0 history apt)"
 import new/a && import new/b
 like 'the last command for recent writes needs no backup' 'rollback new/ --revision [0-9]+$' "$(commands new/)"
 like '... nor does a list that is cut' '^undo [0-9]+ new/(\|rollback new/ --revision [0-9]+)?$' "$(commands new/ --limit 1)"

@@ -1,0 +1,73 @@
+#include "cli/rollback/backup_part.h"
+
+#include "base/extremes.h"
+#include "wire/undo.h"
+
+struct part {
+    const struct backup *backup;
+    struct key_range range;
+    struct undo_page page; // `after` is the last key so far
+    struct cs_buffer changes;
+    struct cs_view last_owner;
+    uint32_t count;
+};
+
+static struct undo_change change_of(const struct part *part, const struct kv_item *item)
+{
+    const uint64_t left_ms = minus(item->deadline_ms, part->backup->head.time_ms);
+    return (struct undo_change){.write = {.key = item->key,
+                                          .value = item->value,
+                                          .ttl_ms = item->ttl_ms,
+                                          .ttl_left_ms = smaller(left_ms, item->ttl_ms),
+                                          .owner = item->owner,
+                                          .lease = item->lease}};
+}
+
+static bool add_item(void *context, const struct kv_item *item)
+{
+    struct part *part = context;
+    const size_t bytes = part->changes.bytes;
+    struct kv_item owner;
+    if (view_compare(item->key, part->page.after) == 0) {
+        return true;
+    }
+    if (!range_reaches(part->range, item->key)) {
+        return false;
+    }
+    struct undo_change change = change_of(part, item);
+    undo_change_pack(&part->changes, &change);
+    if (item->owner.bytes > 0 && view_compare(item->owner, part->last_owner) != 0 &&
+        kv_get(part->backup->kv, item->owner, &owner) == CS_OK) {
+        change = change_of(part, &owner);
+        undo_change_pack(&part->changes, &change);
+        part->last_owner = item->owner;
+    }
+    if (part->count == UNDO_PAGE_KEYS ||
+        (part->count > 0 && part->changes.bytes > UNDO_PAGE_BYTES)) {
+        part->changes.bytes = bytes;
+        part->page.has_more = true;
+        return false;
+    }
+    part->page.after = item->key;
+    part->count++;
+    return true;
+}
+
+uint32_t backup_part_pack(struct cs_buffer *out,
+                          const struct backup *backup,
+                          uint64_t cluster,
+                          struct key_range range,
+                          struct cs_view after)
+{
+    // Another cluster's log time does not tell the backup's age.
+    const bool is_own = !backup->is_foreign && backup->head.cluster_id.high == cluster;
+    struct part part = {
+        .backup = backup,
+        .range = range,
+        .page = {.after = after, .time_ms = is_own ? backup->head.time_ms : 0}};
+    kv_walk_from(backup->kv, after.bytes > 0 ? after : range.key, add_item, &part);
+    part.page.changes = view_of_buffer(&part.changes);
+    undo_page_pack(out, &part.page);
+    buffer_fini(&part.changes);
+    return part.count;
+}

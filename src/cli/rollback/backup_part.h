@@ -1,0 +1,23 @@
+/*
+ * backup_part.h - cuts a loaded backup into the parts that a node compares with its own keys: the
+ * option `state` of the operation undo (wire/undo.h).
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_ROLLBACK_BACKUP_PART_H
+#define CONSENS_CLI_ROLLBACK_BACKUP_PART_H
+
+#include "api/range.h"
+#include "node/starting/backup.h"
+
+/*
+ * Appends the part of the range after the key `after` (empty: the first part), with the owners
+ * of its keys. Returns the number of its keys. `cluster` is canvass_identify() of the receiver.
+ */
+uint32_t backup_part_pack(struct cs_buffer *out,
+                          const struct backup *backup,
+                          uint64_t cluster,
+                          struct key_range range,
+                          struct cs_view after);
+
+#endif

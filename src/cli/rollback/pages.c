@@ -1,0 +1,244 @@
+#include "cli/rollback/pages.h"
+
+#include "base/log.h"
+#include "cli/console.h"
+#include "cli/remote/fencing.h"
+#include "client/request.h"
+
+struct cursor {
+    struct cs_buffer after;
+    consens_future_t *future; // holds the page
+    struct undo_page page;
+};
+
+struct key_range pages_range(const struct undo_pages *pages)
+{
+    return (struct key_range){view_of_text(pages->remote->arguments.values[0]),
+                              view_of_text(pages->remote->values[OPTION_END])};
+}
+
+/* ---- fetching ---- */
+
+static consens_request_t *request_page(const struct undo_pages *pages,
+                                       struct cs_view after)
+{
+    const struct key_range range = pages_range(pages);
+    consens_request_t *request =
+        request_of(OP_UNDO, range.key.data, range.key.bytes, NULL, 0);
+    request->base.undoing = pages->undoing;
+    request->base.past.revision = pages->revision;
+    (void)remote_set_options(pages->remote, request);
+    request_set_option(request, OPTION_AFTER, (struct option_value){.text = after});
+    if (pages->backup.kv != NULL) {
+        struct cs_buffer part = {0};
+        (void)backup_part_pack(&part, &pages->backup, pages->cluster, range, after);
+        request_set_option(request, OPTION_STATE,
+                           (struct option_value){.text = view_of_buffer(&part)});
+        buffer_fini(&part);
+    }
+    return request;
+}
+
+/* A node of an earlier release does not know the operation. */
+static bool is_too_old(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_MALFORMED &&
+           strstr(answer->detail, "op is none of") != NULL;
+}
+
+static bool is_final(const struct consens_answer *answer)
+{
+    return answer->code != CONSENS_CHANGES_LOST && !answer->is_retryable &&
+           !is_too_old(answer);
+}
+
+/* It clears the progress line first, which would garble an error message. */
+static int check_answer(const struct undo_pages *pages,
+                        const struct consens_answer *answer)
+{
+    if (answer->code != CONSENS_OK) {
+        console_clear_progress();
+    }
+    if (is_too_old(answer)) {
+        log_message("consens %s: this needs a node of release 0.11.0 or later. Upgrade "
+                    "one, or use the program of the cluster's release",
+                    pages->remote->command);
+        return CLI_NOT_APPLIED;
+    }
+    return remote_check(pages->remote, answer);
+}
+
+/* Stays with the node that has the history, because that node keeps it for the next pages. */
+static int fetch(struct undo_pages *pages, struct cursor *cursor)
+{
+    struct canvass *canvass = &pages->canvass;
+    consens_request_t *request = request_page(pages, view_of_buffer(&cursor->after));
+    const bool has_planner = pages->planner != NULL;
+    consens_future_destroy(&cursor->future);
+    cursor->future =
+        consens_send(has_planner ? pages->planner : canvass->client, request);
+    const struct consens_answer *answer = consens_future_get(cursor->future);
+    if (!is_final(answer) && (has_planner || !answer->is_retryable)) {
+        pages->planner = canvass_ask(canvass, request, is_final, &cursor->future,
+                                     &(struct endpoint){0});
+        answer = consens_future_get(cursor->future);
+    }
+    consens_request_destroy(&request);
+    pages->is_lost = answer->code == CONSENS_CHANGES_LOST;
+    const int code = check_answer(pages, answer);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!undo_page_unpack(view_of(answer->value, answer->value_bytes), &cursor->page)) {
+        log_message(
+            "consens %s: the node's response is malformed. Use the program of the "
+            "cluster's release",
+            pages->remote->command);
+        return CLI_IO_ERROR;
+    }
+    pages->undoing.as_of = cursor->page.as_of;
+    pages->undoing.has_as_of = true;
+    return CLI_OK;
+}
+
+/* False: that was the last page. */
+static bool advance(struct cursor *cursor, struct rollback_report *report)
+{
+    if (report != NULL) {
+        const unsigned long long *counts = report->counts;
+        rollback_report_page(report, &cursor->page);
+        console_show_progress(
+            counts[UNDO_CREATE] + counts[UNDO_UPDATE] + counts[UNDO_DELETE], UINT64_MAX);
+    }
+    cursor->after.bytes = 0;
+    buffer_append(&cursor->after, cursor->page.after.data, cursor->page.after.bytes);
+    return cursor->page.has_more;
+}
+
+static void close_cursor(struct cursor *cursor)
+{
+    consens_future_destroy(&cursor->future);
+    buffer_fini(&cursor->after);
+}
+
+int pages_preview(struct undo_pages *pages, struct rollback_report *report)
+{
+    struct cursor cursor = {0};
+    struct undo_page *totals = &pages->totals;
+    uint64_t count = 0;
+    int code = CLI_OK;
+    while ((code = fetch(pages, &cursor)) == CLI_OK) {
+        struct undo_change change;
+        for (struct cs_view rest = cursor.page.changes;
+             undo_change_take(&rest, &change);) {
+            count++;
+        }
+        totals->added_bytes += cursor.page.added_bytes;
+        totals->removed_bytes += cursor.page.removed_bytes;
+        totals->replaced_bytes += cursor.page.replaced_bytes;
+        totals->room_bytes = cursor.page.room_bytes;
+        if (!advance(&cursor, report)) {
+            break;
+        }
+    }
+    totals->has_more = count > UNDO_PAGE_KEYS || totals->added_bytes > UNDO_PAGE_BYTES;
+    close_cursor(&cursor);
+    return code;
+}
+
+/* ---- writing ---- */
+
+/* The fencing tokens follow the page's own conditions. */
+static bool is_outdated(const struct consens_answer *answer, uint32_t own_count)
+{
+    for (uint32_t i = own_count; i < answer->result_count; i++) {
+        if (answer->results[i]->code == CONSENS_PRECONDITION_FAILED) {
+            return false;
+        }
+    }
+    return answer->code == CONSENS_PRECONDITION_FAILED ||
+           answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE;
+}
+
+enum { OUTDATED = -100, FULL }; // beside exit codes
+
+/* FULL comes only with `may_free`, and OUTDATED only with `may_repeat`. */
+static int write_page(struct undo_pages *pages,
+                      const struct undo_page *page,
+                      bool may_free,
+                      bool may_repeat)
+{
+    consens_request_t *txn = consens_request_txn();
+    const uint32_t count = undo_page_to_txn(page, &txn->texts[REQUEST_CONDITIONS],
+                                            &txn->texts[REQUEST_OPERATIONS]);
+    if (count == 0) {
+        consens_request_destroy(&txn);
+        return CLI_OK;
+    }
+    txn->condition_count = txn->operation_count = count;
+    txn->has_write = txn->compares_revision = true;
+    txn->fails_if_full = may_free;
+    fencing_add_outer(pages->fence, txn);
+    (void)remote_set_options(&(struct remote){.values[OPTION_FENCE] = pages->fence}, txn);
+    (void)remote_set_options(pages->remote, txn);
+    consens_future_t *future = remote_send(pages->canvass.client, txn);
+    const struct consens_answer *answer = consens_future_get(future);
+    const bool is_full =
+        answer->code == CONSENS_MEMORY_FULL || answer->code == CONSENS_DISK_FULL;
+    const int code = may_free && is_full ? FULL
+                     : may_repeat && is_outdated(answer, count)
+                         ? OUTDATED
+                         : check_answer(pages, answer);
+    if (code == CLI_OK) {
+        pages->first_written =
+            pages->txn_count++ == 0 ? answer->revision : pages->first_written;
+        pages->last_written = answer->revision;
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+/* Writes the pages from the cursor on. After an error the cursor is at the page that has failed. */
+static int write_from(struct undo_pages *pages,
+                      struct cursor *cursor,
+                      bool may_free,
+                      struct rollback_report *report)
+{
+    int code = CLI_OK;
+    for (int attempts = 1; (code = fetch(pages, cursor)) == CLI_OK; attempts++) {
+        code = write_page(pages, &cursor->page, may_free, attempts < UNDO_ATTEMPTS);
+        if (code == OUTDATED) {
+            continue;
+        }
+        if (code != CLI_OK || !advance(cursor, report)) {
+            break;
+        }
+        attempts = 0;
+    }
+    return code;
+}
+
+/*
+ * The quota ignores the space that a transaction frees, so a full store first gets the writes that
+ * free space. A change of one page stays atomic if it adds data, since the rest might not fit.
+ */
+int pages_write(struct undo_pages *pages, struct rollback_report *report)
+{
+    const struct undo_page *totals = &pages->totals;
+    const bool may_free =
+        totals->removed_bytes > 0 &&
+        (totals->has_more || totals->added_bytes <= totals->removed_bytes);
+    struct cursor cursor = {0};
+    pages->undoing.is_confirmed = true;
+    int code = write_from(pages, &cursor, may_free, report);
+    if (code == FULL) {
+        struct cursor freeing = {0};
+        pages->undoing.only_frees = true;
+        code = write_from(pages, &freeing, false, report);
+        pages->undoing.only_frees = false;
+        code = code == CLI_OK ? write_from(pages, &cursor, false, report) : code;
+        close_cursor(&freeing);
+    }
+    close_cursor(&cursor);
+    return code;
+}

@@ -1,0 +1,126 @@
+/*
+ * undo.c - POST /-/undo: asks the engine for one page of an undo (wire/undo.h). With the option
+ * `yes` it then writes the page, as a transaction of the same caller.
+ */
+#include "wire/undo.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/extremes.h"
+#include "front/rest/endpoints.h"
+#include "wire/txn.h"
+
+// Both kinds of call share the request's timeout.
+static bool call(struct exchange *exchange, struct request *request, struct response *out)
+{
+    exchange->options.request.timeout_ms =
+        larger(minus(serve_deadline(exchange), clock_now_ms()), 1);
+    request->timeout_ms = exchange->options.request.timeout_ms;
+    return serve_call(exchange, request, out);
+}
+
+// Copies the page into the exchange's notes.
+static bool fetch_page(struct exchange *exchange)
+{
+    struct request request = serve_request_of(exchange);
+    struct response response;
+    // One write without a prefix is reverted wherever it was.
+    request.command.op.scope.is_all |= exchange->options.prefix.data == NULL &&
+                                       request.command.op.end.bytes == 0 &&
+                                       !request.undoing.has_back_to;
+    if (!call(exchange, &request, &response)) {
+        return false;
+    }
+    serve_label(exchange, &response);
+    if (response.result.status != CS_OK) {
+        return serve_refuse(exchange, &response);
+    }
+    exchange->notes.bytes = 0;
+    buffer_append(&exchange->notes, response.result.value.data,
+                  response.result.value.bytes);
+    return true;
+}
+
+// *out_response stays as it is if the page writes nothing.
+static bool write_page(struct exchange *exchange,
+                       const struct undo_page *page,
+                       struct response *out_response)
+{
+    struct cs_buffer conditions = {0};
+    struct cs_buffer operations = {0};
+    const uint32_t count = undo_page_to_txn(page, &conditions, &operations);
+    exchange->body.bytes = 0;
+    txn_pack(&exchange->body,
+             &(struct txn_form){.conditions = {count, view_of_buffer(&conditions)},
+                                .operations = {count, view_of_buffer(&operations)}});
+    buffer_fini(&conditions);
+    buffer_fini(&operations);
+    struct request txn = {
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&exchange->body)}};
+    return count == 0 || call(exchange, &txn, out_response);
+}
+
+static bool
+put_page(struct exchange *exchange, const struct undo_page *page, uint64_t revision)
+{
+    const bool is_confirmed = exchange->options.request.undoing.is_confirmed;
+    uint64_t counts[UNDO_SKIP_CHANGED + 1] = {0};
+    struct undo_change change;
+    struct json json = serve_open_json(exchange);
+    json_open_array(&json, "changes");
+    for (struct cs_view rest = page->changes; undo_change_take(&rest, &change);) {
+        counts[smaller(change.action, UNDO_SKIP_CHANGED)]++;
+        if (!is_confirmed || undo_is_skip(change.action)) {
+            json_open_object(&json, NULL);
+            undo_change_put_json(&json, &change);
+            json_close_object(&json);
+        }
+    }
+    json_close_array(&json);
+    json_put_bool(&json, "written", is_confirmed);
+    for (enum undo_action action = 0; action <= UNDO_SKIP_CHANGED; action++) {
+        json_put_u64(&json, undo_action_word(action), counts[action]);
+    }
+    json_put_u64(&json, "revision", revision);
+    json_put_u64(&json, "as_of", page->as_of);
+    json_put_u64(&json, "replaced_bytes", page->replaced_bytes);
+    json_put_u64(&json, "room_bytes", page->room_bytes);
+    json_put_bool(&json, "more", page->has_more);
+    if (page->has_more) {
+        json_put_bytes(&json, "after", page->after);
+    }
+    return serve_close_json(exchange, &json);
+}
+
+bool undo_serve(struct exchange *exchange)
+{
+    if (!serve_add_prefix(exchange)) {
+        return false;
+    }
+    for (;; exchange->undo.attempts++) {
+        struct undo_page page;
+        struct response response = {0};
+        if (!exchange->undo.has_page && !fetch_page(exchange)) {
+            return false;
+        }
+        exchange->undo.has_page = true;
+        const bool is_valid = undo_page_unpack(view_of_buffer(&exchange->notes), &page);
+        CHECK(is_valid);
+        if (exchange->options.request.undoing.is_confirmed &&
+            !write_page(exchange, &page, &response)) {
+            return false;
+        }
+        if (response.revision > 0) {
+            serve_label(exchange, &response);
+        }
+        const enum cs_status status = response.result.status;
+        if (status == CS_OK) {
+            return put_page(exchange, &page, response.revision);
+        }
+        if ((status != CS_PRECONDITION && status != CS_NO_OWNER &&
+             status != CS_NO_LEASE) ||
+            exchange->undo.attempts == UNDO_ATTEMPTS) {
+            return serve_refuse(exchange, &response);
+        }
+        exchange->undo.has_page = false;
+    }
+}
