@@ -105,8 +105,10 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Prints the keys that begin with PREFIX, or all keys, one per line in byte\n"
       "order. With --json, each line is an object with the value, revisions, TTL and\n"
-      "owner. All keys are from one revision, unless a warning says otherwise.\n"
-      "--wait blocks until there is a key.\n"
+      "owner. All keys are from one revision. --wait blocks until there is a key.\n"
+      "A key with a line break would reach a program as two, so ls then fails. This\n"
+      "works with spaces, quotes and line breaks:\n"
+      "  consens ls -0 app/ | xargs -0 -r -n1 consens get --\n"
       "\n"
       "-l prints KEY, TTL, REVISION and VALUE. TTL is the one that was set, or else\n"
       "owner or lease if the key ends with one, or -. REVISION is the key's own. A\n"
@@ -247,9 +249,8 @@ static const struct cli_command COMMANDS[] = {
      .usage = "usage: consens export [PREFIX] [OPTIONS] >FILE\n",
      .notes =
       "Writes all keys, or those that begin with PREFIX, with their values, TTLs and\n"
-      "owners. All keys are from one revision. If the node's history loses it, the\n"
-      "export continues with a warning; with --revision it fails. Keys with a lease of\n"
-      "etcd's API have its ID, which import can keep.\n",
+      "owners. All keys are from one revision, or the export fails. Keys with a lease\n"
+      "of etcd's API have its ID, which import can keep.\n",
      .takes = TAKES_PAST | TAKES_END,
      .options = cli_export_options,
      .key_argument = 1,
@@ -262,9 +263,11 @@ static const struct cli_command COMMANDS[] = {
       "Reads JSON from FILE or stdin: the output of consens export, etcdctl get -w\n"
       "json or consul kv export, or of GET /PREFIX/ if that was requested as JSON\n"
       "(Accept: application/json). By default it overwrites keys, and TTLs restart.\n"
+      "It checks the whole file first, and writes nothing if a line is invalid, the\n"
+      "file is incomplete, or a field would be lost. Consul's locks are left out.\n"
       "Keys whose owner is missing are skipped (exit code 3).\n"
-      "An import is not atomic: it writes batches, each with its own revision. If it\n"
-      "fails, it reports how many keys it wrote, and is safe to repeat.\n"
+      "It writes batches, each with its own revision. If one fails, it reports the\n"
+      "line and how many keys it wrote, and is safe to repeat.\n"
       "With --if-absent, the endpoints may be client URLs of etcd's API.\n",
      .takes = TAKES_GUARD,
      .options = cli_import_options,
