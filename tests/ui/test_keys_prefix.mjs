@@ -129,7 +129,7 @@ test('prefix: a deletion that the history cannot hold asks first', async (rig) =
         await node.must('PUT', `/large/${i}`, { body });
         await node.must('PUT', `/owned/${i}?owner=owner`, { body });
     }
-    rig.allow(/status of 409/);
+    rig.allow(/status of 40[49]/); // the page may read the deleted key again
     const cases = [
         ['prefix=large/', 'Delete prefix', 'Delete 9 keys', 'large/'],
         ['key=owner', 'Delete', 'Delete', 'owned/'],
