@@ -27,7 +27,7 @@ enum credential_kind {
     CREDENTIAL_KINDS,
 };
 
-enum undo_step { // service/keys/undo.h
+enum undo_step { // service/keys/lock_undo.h
     UNDO_NONE = 0,
     UNDO_NOTE, // on a write: it may have to be undone
     // These two replace the request's operation, which is `ready`, or `cancel` for no response.

@@ -164,7 +164,7 @@ static void dispatch(struct service *service,
         } else if (request->command.op.number == OP_AUTH_CHANGE) {
             logins_add_change(&service->logins, from, request);
         } else if (request->caller.undo_step == UNDO_NOTE) {
-            undo_add_write(&service->undo, from, request);
+            lock_undo_add_write(&service->undo, from, request);
         } else {
             (void)write_path_add(&service->writes, from, request);
         }
@@ -275,7 +275,7 @@ void service_on_request(struct service *service,
         return;
     }
     if (request->caller.undo_step >= UNDO_KEEP) {
-        undo_decide(&service->undo, client, request);
+        lock_undo_decide(&service->undo, client, request);
     } else if (request->command.op.number == OP_CANCEL) {
         const struct request_name name = {client, request->ticket};
         struct wait_entry *entry = wait_index_find(&service->responder.index, name);

@@ -79,7 +79,7 @@ static void command_applied(void *context,
         charges_end_kept(&service->responder.charges, request_id, 0);
     }
     if (service->undo.count > 0) {
-        undo_note_applied(&service->undo, request_id, &response->result);
+        lock_undo_note_applied(&service->undo, request_id, &response->result);
     }
     struct waiter *waiter = waiters_find(&service->responder.waiters, request_id);
     if (waiter != NULL) { // otherwise it has timed out
@@ -91,7 +91,7 @@ static void command_applied(void *context,
 static void
 leader_applied(void *context, uint64_t request_id, const struct key_result *result)
 {
-    undo_note_applied(&((struct service *)context)->undo, request_id, result);
+    lock_undo_note_applied(&((struct service *)context)->undo, request_id, result);
 }
 
 static void write_refused(void *context, uint64_t request_id, enum cs_status status)
@@ -225,7 +225,7 @@ static void connect_parts(struct service *service)
     service->writes.failure.storage = &service->storage;
     service->writes.pacer.responder = responder;
     queue_positions_init(&service->writes.positions);
-    undo_init(&service->undo, &service->writes);
+    lock_undo_init(&service->undo, &service->writes);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
     service->changes =
         (struct member_changes){.replica = replica, .responder = responder};
@@ -327,7 +327,7 @@ void service_destroy(struct service **service_slot)
     free(service->logins.queue);
     password_callers_fini(&service->passwords);
     login_tokens_fini(&service->callers.logins);
-    undo_fini(&service->undo);
+    lock_undo_fini(&service->undo);
     revision_pins_fini(&service->pins);
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
@@ -478,7 +478,7 @@ void service_flush(struct service *service, uint64_t now_ms)
         expiry_log_flush(&service->expiries);
         serve_woken(service);
     }
-    undo_flush(&service->undo);
+    lock_undo_flush(&service->undo);
     pacer_flush(&service->writes.pacer);
     replica_flush_writes(replica);
     handover_flush(&service->handovers);
@@ -516,7 +516,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = smaller(next_ms, member_changes_next_ms(&service->changes));
     next_ms = smaller(next_ms, peer_reports_next_ms(&service->peer_reports));
     next_ms = smaller(next_ms, barrier_next_ms(&service->barrier));
-    next_ms = smaller(next_ms, undo_next_ms(&service->undo));
+    next_ms = smaller(next_ms, lock_undo_next_ms(&service->undo));
     next_ms = smaller(next_ms, long_polls_next_ms(&service->polls));
     next_ms = smaller(next_ms, waiters_next_deadline(waiters));
     uint64_t refuse_ms =

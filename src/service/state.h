@@ -13,9 +13,9 @@
 #include "service/admin/top_and_brake.h"
 #include "service/authorizer.h"
 #include "service/etcd_admission.h"
+#include "service/keys/lock_undo.h"
 #include "service/keys/read_path.h"
 #include "service/keys/revision_pins.h"
-#include "service/keys/undo.h"
 #include "service/keys/write_path.h"
 #include "service/password_callers.h"
 #include "service/reports/peer_reports.h"
@@ -35,7 +35,7 @@ struct service {
     struct read_path reads;
     struct revision_pins pins;
     struct write_path writes;
-    struct undo undo;
+    struct lock_undo undo;
     struct handovers handovers;
     struct member_changes changes;
     struct backups backups;

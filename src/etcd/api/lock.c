@@ -16,7 +16,7 @@
  *   - A write is marked for undo only if its condition proves that nobody holds the lock with that
  *     key: the key is missing, an older one exists, or its last write is a marked one of this call.
  *   - When a call ends without the lock, the engine deletes the key if its last write is a marked
- *     one of that call (service/keys/undo.h).
+ *     one of that call (service/keys/lock_undo.h).
  */
 #include "base/entropy.h"
 #include "base/level.h"

@@ -1,5 +1,5 @@
 /*
- * undo.h - removes the key of a Lock or Campaign call that ends without the lock (K12).
+ * lock_undo.h - removes the key of a Lock or Campaign call that ends without the lock (K12).
  *
  * The front marks the call's writes with one id (api/access.h), and later keeps or undoes them. The
  * engine does the undoing, because it outlives the call, and learns the revision of a write even
@@ -11,8 +11,8 @@
  *
  * Thread: engine only.
  */
-#ifndef CONSENS_SERVICE_UNDO_H
-#define CONSENS_SERVICE_UNDO_H
+#ifndef CONSENS_SERVICE_KEYS_LOCK_UNDO_H
+#define CONSENS_SERVICE_KEYS_LOCK_UNDO_H
 
 #include "service/keys/write_path.h"
 
@@ -21,7 +21,7 @@ enum { UNDO_RETRY_MS = 100 };
 RB_HEAD(undo_index, undo_id);
 TAILQ_HEAD(undo_queue, undo_entry);
 
-struct undo {
+struct lock_undo {
     const struct replica *replica;
     struct responder *responder;
     struct write_path *write_path;
@@ -32,26 +32,28 @@ struct undo {
     uint64_t counted_bytes; // in MEMORY_CONNECTIONS
 };
 
-void undo_init(struct undo *undo, struct write_path *writes);
-void undo_fini(struct undo *undo);
+void lock_undo_init(struct lock_undo *undo, struct write_path *writes);
+void lock_undo_fini(struct lock_undo *undo);
 
 /* Submits a put or a lease_grant with UNDO_NOTE, like write_path_add(). */
-void undo_add_write(struct undo *undo,
-                    const struct requester *from,
-                    const struct request *request);
+void lock_undo_add_write(struct lock_undo *undo,
+                         const struct requester *from,
+                         const struct request *request);
 /*
  * Takes a request with UNDO_KEEP or UNDO_NOW. Unless it is a cancel, it gets CS_OK once nothing is
  * left of the writes, or CS_UNKNOWN after a failed attempt.
  */
-void undo_decide(struct undo *undo, uint64_t client, const struct request *request);
+void lock_undo_decide(struct lock_undo *undo,
+                      uint64_t client,
+                      const struct request *request);
 /* Call for each write of this node that it or the leader applies, even after its request. */
-void undo_note_applied(struct undo *undo,
-                       uint64_t request_id,
-                       const struct key_result *result);
+void lock_undo_note_applied(struct lock_undo *undo,
+                            uint64_t request_id,
+                            const struct key_result *result);
 
 /* End of a turn: submits the deletes that are due. */
-void undo_flush(struct undo *undo);
+void lock_undo_flush(struct lock_undo *undo);
 /* The time of the next scheduled work; UINT64_MAX: none. */
-uint64_t undo_next_ms(const struct undo *undo);
+uint64_t lock_undo_next_ms(const struct lock_undo *undo);
 
 #endif

@@ -1,4 +1,4 @@
-#include "service/keys/undo.h"
+#include "service/keys/lock_undo.h"
 
 #include "base/alloc.h"
 #include "base/extremes.h"
@@ -41,22 +41,22 @@ TREE_DEFINE(undo_index, undo_id, links, compare);
 
 /* ---- the table ---- */
 
-void undo_init(struct undo *undo, struct write_path *writes)
+void lock_undo_init(struct lock_undo *undo, struct write_path *writes)
 {
-    *undo = (struct undo){.replica = writes->replica,
-                          .responder = writes->responder,
-                          .write_path = writes};
+    *undo = (struct lock_undo){.replica = writes->replica,
+                               .responder = writes->responder,
+                               .write_path = writes};
     TAILQ_INIT(&undo->queue);
 }
 
-static struct undo_entry *find(struct undo *undo, uint64_t id)
+static struct undo_entry *find(struct lock_undo *undo, uint64_t id)
 {
     const struct undo_id *mark =
         RB_FIND(undo_index, &undo->entries, &(struct undo_id){.id = id});
     return mark != NULL ? mark->entry : NULL;
 }
 
-static struct undo_entry *add(struct undo *undo, const struct request *request)
+static struct undo_entry *add(struct lock_undo *undo, const struct request *request)
 {
     const struct operation *operation = &request->command.op;
     struct undo_entry *entry = alloc_bytes(sizeof *entry + operation->key.bytes);
@@ -75,7 +75,7 @@ static struct undo_entry *add(struct undo *undo, const struct request *request)
     return entry;
 }
 
-static void track(struct undo *undo, struct undo_id *write, uint64_t request_id)
+static void track(struct lock_undo *undo, struct undo_id *write, uint64_t request_id)
 {
     if (write->id != 0) {
         (void)RB_REMOVE(undo_index, &undo->writes, write);
@@ -86,7 +86,7 @@ static void track(struct undo *undo, struct undo_id *write, uint64_t request_id)
     }
 }
 
-static void dequeue(struct undo *undo, struct undo_entry *entry)
+static void dequeue(struct lock_undo *undo, struct undo_entry *entry)
 {
     if (entry->is_queued) {
         TAILQ_REMOVE(&undo->queue, entry, in_queue);
@@ -95,7 +95,7 @@ static void dequeue(struct undo *undo, struct undo_entry *entry)
 }
 
 /* `due_ms` is 0 or the latest of all, so the queue stays sorted. */
-static void schedule(struct undo *undo, struct undo_entry *entry, uint64_t due_ms)
+static void schedule(struct lock_undo *undo, struct undo_entry *entry, uint64_t due_ms)
 {
     dequeue(undo, entry);
     entry->is_queued = true;
@@ -107,7 +107,7 @@ static void schedule(struct undo *undo, struct undo_entry *entry, uint64_t due_m
     }
 }
 
-static void forget(struct undo *undo, struct undo_entry *entry)
+static void forget(struct lock_undo *undo, struct undo_entry *entry)
 {
     track(undo, &entry->marked, 0);
     track(undo, &entry->removal, 0);
@@ -119,7 +119,7 @@ static void forget(struct undo *undo, struct undo_entry *entry)
     free(entry);
 }
 
-void undo_fini(struct undo *undo)
+void lock_undo_fini(struct lock_undo *undo)
 {
     while (undo->count > 0) {
         forget(undo, RB_ROOT(&undo->entries)->entry);
@@ -128,9 +128,9 @@ void undo_fini(struct undo *undo)
 
 /* ---- requests of the front ---- */
 
-void undo_add_write(struct undo *undo,
-                    const struct requester *from,
-                    const struct request *request)
+void lock_undo_add_write(struct lock_undo *undo,
+                         const struct requester *from,
+                         const struct request *request)
 {
     struct undo_entry *entry = find(undo, request->caller.undo_id);
     if (entry == NULL && memory_room(MEMORY_CONNECTIONS) == 0) {
@@ -141,7 +141,9 @@ void undo_add_write(struct undo *undo,
     track(undo, &entry->marked, write_path_add(undo->write_path, from, request));
 }
 
-void undo_decide(struct undo *undo, uint64_t client, const struct request *request)
+void lock_undo_decide(struct lock_undo *undo,
+                      uint64_t client,
+                      const struct request *request)
 {
     struct awaiter awaiter = {client, request->ticket,
                               request->command.op.number != OP_CANCEL};
@@ -161,9 +163,9 @@ void undo_decide(struct undo *undo, uint64_t client, const struct request *reque
 
 /* ---- undoing ---- */
 
-void undo_note_applied(struct undo *undo,
-                       uint64_t request_id,
-                       const struct key_result *result)
+void lock_undo_note_applied(struct lock_undo *undo,
+                            uint64_t request_id,
+                            const struct key_result *result)
 {
     struct undo_id wanted = {.id = request_id};
     struct undo_id *write = RB_FIND(undo_index, &undo->writes, &wanted);
@@ -183,7 +185,7 @@ void undo_note_applied(struct undo *undo,
     }
 }
 
-static bool is_pending(const struct undo *undo, const struct undo_id *write)
+static bool is_pending(const struct lock_undo *undo, const struct undo_id *write)
 {
     return write->id != 0 && waiters_find(&undo->responder->waiters, write->id) != NULL;
 }
@@ -192,7 +194,7 @@ static bool is_pending(const struct undo *undo, const struct undo_id *write)
  * True if this node has applied all marked writes, and the key has changed since: it needs no
  * delete. A node that knows the revision only from the leader cannot tell (T6).
  */
-static bool is_superseded(const struct undo *undo, const struct undo_entry *entry)
+static bool is_superseded(const struct lock_undo *undo, const struct undo_entry *entry)
 {
     const struct kv *kv = replica_state(undo->replica);
     struct kv_item item = {0};
@@ -203,7 +205,7 @@ static bool is_superseded(const struct undo *undo, const struct undo_entry *entr
 }
 
 /* The node deletes in its own name: the caller's token may have been revoked. */
-static void submit_removal(struct undo *undo, struct undo_entry *entry)
+static void submit_removal(struct lock_undo *undo, struct undo_entry *entry)
 {
     const struct command revocation = {
         .op = {.number = OP_LEASE_REVOKE, .lease = entry->lease}};
@@ -219,7 +221,7 @@ static void submit_removal(struct undo *undo, struct undo_entry *entry)
           write_path_add(undo->write_path, REQUESTER_NODE, &request));
 }
 
-void undo_flush(struct undo *undo)
+void lock_undo_flush(struct lock_undo *undo)
 {
     uint64_t now_ms = replica_now_ms(undo->replica);
     struct undo_entry *entry = NULL;
@@ -244,7 +246,7 @@ void undo_flush(struct undo *undo)
     }
 }
 
-uint64_t undo_next_ms(const struct undo *undo)
+uint64_t lock_undo_next_ms(const struct lock_undo *undo)
 {
     const struct undo_entry *first = TAILQ_FIRST(&undo->queue);
     uint64_t now_ms = replica_now_ms(undo->replica);
