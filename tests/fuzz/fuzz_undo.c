@@ -25,17 +25,24 @@ static struct kv *new_store(void)
     return kv;
 }
 
+static bool has_key(struct cs_view changes, struct cs_view key)
+{
+    struct undo_change change;
+    bool is_found = false;
+    while (!is_found && undo_change_take(&changes, &change)) {
+        is_found = view_compare(change.write.key, key) == 0;
+    }
+    return is_found;
+}
+
 static void check_page(struct cs_view bytes, struct cs_view prefix)
 {
     struct undo_page page;
     struct undo_change change;
-    struct undo_change later;
     CHECK(undo_page_unpack(bytes, &page));
     while (undo_change_take(&page.changes, &change)) {
         CHECK(view_begins_with(change.write.key, prefix));
-        for (struct cs_view rest = page.changes; undo_change_take(&rest, &later);) {
-            CHECK(view_compare(change.write.key, later.write.key) != 0);
-        }
+        CHECK(!has_key(page.changes, change.write.key));
     }
 }
 

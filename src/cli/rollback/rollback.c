@@ -300,9 +300,10 @@ int cli_run_rollback(struct remote *remote)
 }
 
 /* REVISION, or FIRST-LAST. */
-static bool parse_revisions(struct cs_view text, uint64_t *out_first, uint64_t *out_last)
+static bool parse_revisions(const char *argument, uint64_t *out_first, uint64_t *out_last)
 {
-    const bool is_span = memchr(text.data, '-', text.bytes) != NULL;
+    const bool is_span = strchr(argument, '-') != NULL;
+    struct cs_view text = view_of_text(argument);
     struct cs_view first = {0};
     return text_take_part(&text, '-', &first) && text_parse_u64(first, out_first) &&
            text_parse_u64(is_span ? text : first, out_last) && *out_first > 0 &&
@@ -316,8 +317,7 @@ int cli_run_undo(struct remote *remote)
     struct rollback rollback = {0};
     struct hint *hint = &rollback.confirmation;
     if (arguments->count == 0 || arguments->count > 2 ||
-        !parse_revisions(view_of_text(arguments->values[0]), &hint->undone,
-                         &hint->last_undone)) {
+        !parse_revisions(arguments->values[0], &hint->undone, &hint->last_undone)) {
         log_message("consens undo: expected the revision of a write, or FIRST-LAST for "
                     "several, and at most one prefix: consens undo 5208 app/. It takes "
                     "no directory");

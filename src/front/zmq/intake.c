@@ -252,7 +252,7 @@ static void submit(struct router *router,
         .is_retried = (router->caller.scan.flags & SCAN_RETRIES) != 0,
         .has_share = true,
         .operation = (uint8_t)command->op.number,
-        .held_bytes = count_held_bytes(command),
+        .held_bytes = count_held_bytes(command) + request->undoing.state.bytes,
     };
     call->is_long_poll = call->is_long_poll || request->wait_ms > 0;
     part->held_bytes += index == 0 ? call->envelope.bytes : 0;

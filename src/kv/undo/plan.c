@@ -22,6 +22,7 @@ struct plan {
     uint64_t unchanged_until;  // a key that has changed later is skipped
     struct changed_keys later; // those keys, if the tombstones may lack some
     bool has_former_owners;
+    uint64_t former_work;           // of finding them, which must not shorten the page
     struct cs_buffer former_owners; // const struct item *
     struct undo_page page;
     struct cs_buffer changes;
@@ -73,7 +74,8 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
     const struct operation *put = &wanted->put;
     const struct item *item = items_find(&plan->kv->items, put->key);
     struct kv_lease lease;
-    plan->target.work += 2 * WORK_OF_STEP + put->value.bytes / WORK_COPIED_BYTES;
+    plan->target.work +=
+        (uint64_t)2 * WORK_OF_STEP + put->value.bytes / WORK_COPIED_BYTES;
     if (is_same(wanted, item)) {
         return UNDO_NOTHING;
     }
@@ -153,6 +155,7 @@ static void find_former_owners(struct plan *plan)
         }
     }
     plan->has_former_owners = true;
+    plan->former_work = (end - first) * WORK_OF_VISIT;
 }
 
 static bool was_owning(struct plan *plan, struct cs_view key)
@@ -373,7 +376,7 @@ bool undo_plan(const struct kv *kv,
         undo_page_pack(out, &plan.page);
     }
     *out_has_more = plan.page.has_more;
-    *work += plan.target.work + plan.bytes / WORK_COPIED_BYTES;
+    *work += plan.target.work + plan.former_work + plan.bytes / WORK_COPIED_BYTES;
     undo_target_fini(&plan.target);
     changed_keys_fini(&plan.later);
     buffer_fini(&plan.former_owners);

@@ -104,7 +104,8 @@ struct waiter *waiters_add(struct waiters *waiters,
                            uint64_t now_ms)
 {
     uint32_t operation = request->command.op.number;
-    uint64_t held_bytes = command_bytes_max(&request->command);
+    uint64_t held_bytes =
+        command_bytes_max(&request->command) + request->undoing.state.bytes;
     if (waiters->count == waiters->capacity ||
         waiters->held_bytes + held_bytes > waiters->held_bytes_max ||
         !memory_allows_request(&waiters->counted_bytes, total_bytes(waiters),
