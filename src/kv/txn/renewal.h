@@ -28,7 +28,7 @@ struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *comma
 bool kv_only_renews(const struct kv *kv, const struct command *command);
 /* True for at least the writes that add or remove the key or the lease of a Lock call (K12). */
 bool kv_may_concern_waiter(const struct kv *kv, const struct command *command);
-/* True if it only renews, or deletes single keys that would expire, as the release of a lock does. */
+/* True if it only renews, or deletes single keys that would expire, as a release does. */
 bool kv_only_releases(const struct kv *kv, const struct command *command);
 
 #endif
