@@ -1,14 +1,9 @@
 /*
- * lock.c - `consens lock NAME -- COMMAND`. The lock is a key with a TTL, renewed six times per
- * TTL. If no renewal succeeds, the job (job.h) receives SIGTERM after two thirds and SIGKILL after
- * five sixths. It therefore exits before the key expires and another process can acquire the lock
- * (K8). Renewals overlap, so each may take up to half of the TTL. The key is also watched, because
- * another client may delete it.
+ * lock.c - `consens lock NAME -- COMMAND`. It acquires the lock, runs the job while
+ * lock_renewal.c keeps the lock, and releases it.
  *
  * With the key, the process does not yet hold the lock: it first waits for the clients of etcd's
  * API that came earlier, and for a holder whose key another client has deleted (K17).
- *
- * Deadlines count from the time a request was sent, since no node can have applied it earlier.
  */
 #include "api/lock.h"
 #include "base/clock.h"
@@ -18,15 +13,13 @@
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
-#include "cli/jobs/job.h"
-#include "cli/jobs/lock_keys.h"
+#include "cli/jobs/lock_renewal.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
 #include "client/client.h"
 
 #include <poll.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -34,64 +27,14 @@
 enum {
     DEFAULT_TTL_MS = 30 * 1000,
     TTL_MS_MIN = 1000,
-    POLL_MAX_MS = 1000, // poll() does not count time spent in suspend
     WITHDRAW_MS = 2000, // how long an unresponsive cluster may delay the exit
     RELEASE_MS_MIN = 5000,
     RELEASE_MS_MAX = 15000, // enough for several slow syncs
-    RENEWALS_PER_TTL = 6,
-    GRANTS_MAX = 3,   // if all expire before the command starts, the TTL is too short
-    RENEWALS_MAX = 5, // in flight; each is of use for two thirds of the TTL
-    HOST_BYTES = 256, // the POSIX limit
+    GRANTS_MAX = 3, // if all expire before the command starts, the TTL is too short
     SHOWN_NAME_BYTES = LOG_LINE_BYTES / 4, // leaves room for the rest of a message
 };
 
-enum state {
-    HELD,
-    UNRENEWED,
-    LOST,
-    DISPLACED, // the key is still ours, but without the marker an etcd client may hold the lock
-    DENIED, // the token is no longer accepted
-};
-
-struct renewal {
-    consens_future_t *future; // NULL: none
-    uint64_t sent_ms;
-};
-
-struct lock {
-    const struct remote *remote;
-    consens_client_t *client;
-    const char *name;
-    struct lock_keys keys;
-    char holder[HOST_BYTES + 64]; // the key's value, unique to this process
-    struct cs_buffer fences;      // tokens of the outer locks, each followed by a space
-    uint64_t ttl_ms;
-    uint64_t created;    // the key's creation revision: the fencing token
-    uint64_t renewed_ms; // send time of the last request that restarted the TTL
-    uint64_t retry_ms;   // earliest time of the next renewal
-    uint64_t sent_ms;    // of the last renewal, or of the acquisition
-    bool has_renewed;
-    struct renewal renewals[RENEWALS_MAX];
-    bool has_started; // the job
-    consens_future_t *watch;
-    consens_future_t *prefix_watch;
-    atomic_bool needs_survey;  // the contenders may have changed
-    atomic_bool is_deleted;    // set by the watch
-    atomic_bool needs_renewal; // a write may have changed the TTL
-    enum state state;
-    struct error denial; // the message for DENIED
-    struct child_job job;
-};
-
 /* ---- waiting ------------------------------------------------------------------------ */
-
-/* Sends and destroys the request. Its completion wakes job_wait(), which also handles signals. */
-static consens_future_t *submit(const struct lock *lock, consens_request_t *request)
-{
-    consens_future_t *future = remote_send(lock->client, request);
-    consens_future_then(future, job_wake_callback, NULL);
-    return future;
-}
 
 /* Waits, but cancels the request at a signal before the lock is held, or once `rival` is done. */
 static consens_future_t *
@@ -132,7 +75,7 @@ static void name_holder(struct lock *lock)
 static void report_holder(struct lock *lock, consens_future_t *grant)
 {
     consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
-    consens_future_t *future = await(lock, submit(lock, request), grant);
+    consens_future_t *future = await(lock, lock_submit(lock, request), grant);
     const struct consens_answer *answer = consens_future_get(future);
     struct error holder = {0};
     if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
@@ -170,7 +113,7 @@ static void withdraw(struct lock *lock)
     consens_txn_if_bytes(txn, CONSENS_KEY_VALUE, lock->name, name_bytes, CONSENS_EQUAL,
                          lock->holder, strlen(lock->holder));
     consens_request_set_timeout(txn, WITHDRAW_MS);
-    consens_future_t *future = submit(lock, txn);
+    consens_future_t *future = lock_submit(lock, txn);
     (void)consens_future_get(future);
     consens_future_destroy(&future);
 }
@@ -189,7 +132,7 @@ static int acquire(struct lock *lock, uint64_t end_ms)
             consens_request_destroy(&request);
             return CLI_USAGE;
         }
-        consens_future_t *future = submit(lock, request);
+        consens_future_t *future = lock_submit(lock, request);
         if (now_ms < end_ms && terminal_is(stderr) &&
             !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
             report_holder(lock, future);
@@ -228,7 +171,7 @@ static int check_fence(struct lock *lock, const struct fence *fence)
         consens_request_destroy(&request);
         return CLI_USAGE;
     }
-    consens_future_t *future = await(lock, submit(lock, request), NULL);
+    consens_future_t *future = await(lock, lock_submit(lock, request), NULL);
     const struct consens_answer *answer = consens_future_get(future);
     int code = answer->created_revision == fence->created ? CLI_OK : CLI_NOT_FOUND;
     if (lock->job.signal != 0) {
@@ -268,18 +211,7 @@ static int inherit_fences(struct lock *lock, bool may_be_foreign)
     return CLI_OK;
 }
 
-/* ---- holding ------------------------------------------------------------------------ */
-
-static void set_fence(const struct lock *lock, consens_request_t *request)
-{
-    consens_request_set_fence(request, lock->name, strlen(lock->name), lock->created);
-}
-
-static bool indicates_loss(const struct consens_answer *answer)
-{
-    return answer->code == CONSENS_PRECONDITION_FAILED ||
-           answer->code == CONSENS_NOT_FOUND || answer->code == CONSENS_NEW_CLUSTER;
-}
+/* ---- releasing ---------------------------------------------------------------------- */
 
 /* False: the lock had already been lost. */
 static bool release(struct lock *lock)
@@ -287,11 +219,11 @@ static bool release(struct lock *lock)
     char text[128];
     consens_request_t *request = lock_keys_request_release(&lock->keys);
     uint64_t wait_ms = larger(lock->ttl_ms, RELEASE_MS_MIN);
-    set_fence(lock, request);
+    lock_set_fence(lock, request);
     consens_request_set_timeout(request, (uint32_t)smaller(wait_ms, RELEASE_MS_MAX));
-    consens_future_t *future = await(lock, submit(lock, request), NULL);
+    consens_future_t *future = await(lock, lock_submit(lock, request), NULL);
     const struct consens_answer *answer = consens_future_get(future);
-    bool is_lost = indicates_loss(answer);
+    bool is_lost = lock_indicates_loss(answer);
     if (is_lost) {
         report(lock, "was lost before the command finished");
     } else if (answer->code != CONSENS_OK) {
@@ -302,146 +234,6 @@ static bool release(struct lock *lock)
     }
     consens_future_destroy(&future);
     return !is_lost;
-}
-
-/* Runs on the client's thread. The watch starts after our put, so any delete removes our lock. */
-static void handle_event(const struct consens_event *event, void *context)
-{
-    struct lock *lock = context;
-    for (uint32_t i = 0; i < event->item_count; i++) {
-        const struct consens_item *item = event->items[i];
-        if (item->reason != CONSENS_IS_THERE || item->created_revision > lock->created) {
-            atomic_store(&lock->is_deleted, true);
-        }
-    }
-    bool is_refused =
-        event->answer != NULL &&
-        (event->answer->code == CONSENS_UNAUTHORIZED || indicates_loss(event->answer));
-    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_refused) {
-        atomic_store(&lock->needs_renewal, true);
-    }
-    job_wake();
-}
-
-/* Runs on the client's thread. */
-static void handle_prefix_event(const struct consens_event *event, void *context)
-{
-    struct lock *lock = context;
-    bool is_changed = event->kind == CONSENS_EVENT_RESET;
-    for (uint32_t i = 0; i < event->item_count; i++) {
-        is_changed = is_changed || lock_keys_may_compete(&lock->keys, event->items[i]);
-    }
-    if (is_changed) {
-        atomic_store(&lock->needs_survey, true);
-        job_wake();
-    }
-}
-
-static consens_request_t *request_watch(const struct lock *lock, struct cs_view prefix)
-{
-    consens_request_t *request = consens_request_watch(prefix.data, prefix.bytes);
-    consens_request_set_since(request, lock->created);
-    consens_request_set_keys_only(request);
-    consens_request_set_timeout(request, LOCK_NOTICE_MS);
-    return request;
-}
-
-/* Starts the watches, or restarts one that a node has rejected. */
-static void watch_keys(struct lock *lock)
-{
-    if (lock->watch == NULL || consens_future_is_done(lock->watch)) {
-        consens_request_t *request = request_watch(lock, view_of_text(lock->name));
-        consens_request_set_exact(request);
-        consens_future_destroy(&lock->watch);
-        lock->watch = consens_watch(lock->client, request, handle_event, lock);
-        consens_request_destroy(&request);
-    }
-    if (lock->prefix_watch == NULL || consens_future_is_done(lock->prefix_watch)) {
-        consens_request_t *request = request_watch(lock, lock->keys.prefix);
-        consens_future_destroy(&lock->prefix_watch);
-        lock->prefix_watch =
-            consens_watch(lock->client, request, handle_prefix_event, lock);
-        consens_request_destroy(&request);
-    }
-}
-
-static uint64_t term_ms_of(const struct lock *lock)
-{
-    return lock->renewed_ms + lock->ttl_ms * 2 / 3;
-}
-
-static void set_deadline(struct lock *lock)
-{
-    uint64_t kill_ms = lock->renewed_ms + lock->ttl_ms * 5 / 6;
-    job_set_deadline(&lock->job, term_ms_of(lock), kill_ms);
-}
-
-static int poll_ms_of(const struct lock *lock)
-{
-    return (int)smaller(lock->ttl_ms / 20, POLL_MAX_MS);
-}
-
-static void send_renewal(struct lock *lock, struct renewal *renewal)
-{
-    uint64_t useful_ms = smaller(lock->ttl_ms * 2 / 3, CONSENS_TIMEOUT_MAX_MS);
-    consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
-    set_fence(lock, request);
-    consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
-    consens_request_set_timeout(request, (uint32_t)useful_ms);
-    lock->sent_ms = clock_boot_ms();
-    renewal->sent_ms = lock->sent_ms;
-    renewal->future = submit(lock, request);
-}
-
-static void finish_renewal(struct lock *lock, struct renewal *renewal)
-{
-    const struct consens_answer *answer = consens_future_get(renewal->future);
-    if (answer->code == CONSENS_OK) {
-        // Responses come in any order.
-        lock->renewed_ms = larger(lock->renewed_ms, renewal->sent_ms);
-        lock->has_renewed = true;
-        set_deadline(lock);
-        if (lock->watch != NULL) {
-            watch_keys(lock);
-        }
-    } else if (indicates_loss(answer)) {
-        lock->state = LOST;
-    } else if (remote_exit_code(answer) == CLI_DENIED) {
-        lock->state = DENIED;
-        (void)error_set(&lock->denial, "cannot be renewed (%s); it is left to expire",
-                        answer->detail);
-        console_sanitize(lock->denial.text);
-    } else {
-        atomic_store(&lock->needs_renewal, true);
-        lock->retry_ms = clock_boot_ms() + (uint64_t)poll_ms_of(lock);
-    }
-    consens_future_destroy(&renewal->future);
-}
-
-static bool is_due(const struct lock *lock, uint64_t now_ms)
-{
-    return now_ms >= lock->sent_ms + lock->ttl_ms / RENEWALS_PER_TTL;
-}
-
-/* Processes finished renewals and the watch's findings, and sends a renewal when one is due. */
-static void renew(struct lock *lock)
-{
-    uint64_t now_ms = clock_boot_ms();
-    struct renewal *unused = NULL;
-    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
-        struct renewal *renewal = &lock->renewals[i];
-        if (renewal->future != NULL && consens_future_is_done(renewal->future)) {
-            finish_renewal(lock, renewal);
-        }
-        unused = renewal->future == NULL ? renewal : unused;
-    }
-    if (atomic_load(&lock->is_deleted)) {
-        lock->state = LOST;
-    }
-    if (unused != NULL && lock->state == HELD && now_ms >= lock->retry_ms &&
-        (atomic_exchange(&lock->needs_renewal, false) || is_due(lock, now_ms))) {
-        send_renewal(lock, unused);
-    }
 }
 
 /* ---- other contenders --------------------------------------------------------------- */
@@ -463,11 +255,11 @@ static consens_future_t *ask(struct lock *lock, consens_request_t *request)
     (void)remote_set_options(lock->remote, request); // acquire() has checked them
     consens_future_t *future = consens_send(lock->client, request);
     consens_future_then(future, job_wake_callback, NULL);
-    for (renew(lock); !consens_future_is_done(future); renew(lock)) {
+    for (lock_renew(lock); !consens_future_is_done(future); lock_renew(lock)) {
         if (is_over(lock)) {
             (void)consens_future_cancel(future);
         } else {
-            (void)job_wait(&lock->job, -1, 0, poll_ms_of(lock));
+            (void)job_wait(&lock->job, -1, 0, lock_poll_ms(lock));
         }
     }
     return future;
@@ -496,14 +288,14 @@ static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
     consens_request_destroy(&request);
     if (page->code == CONSENS_OK && out->marker_created == 0) {
         request = lock_keys_request_marker(&lock->keys);
-        set_fence(lock, request);
+        lock_set_fence(lock, request);
         consens_future_destroy(&future);
         future = ask(lock, request);
         consens_request_destroy(&request);
         atomic_store(&lock->needs_survey, true);
     }
     const struct consens_answer *last = consens_future_get(future);
-    if (indicates_loss(last)) {
+    if (lock_indicates_loss(last)) {
         lock->state = LOST;
     } else if (is_transient(last)) {
         atomic_store(&lock->needs_survey, true);
@@ -531,13 +323,13 @@ static int report_rival(const struct lock *lock, const struct lock_contenders *c
 /* Renews the lock until `until_ms`, or until the contenders may have changed. */
 static void linger(struct lock *lock, uint64_t until_ms)
 {
-    watch_keys(lock);
+    lock_watch_keys(lock);
     while (!is_over(lock) && !atomic_exchange(&lock->needs_survey, false) &&
            clock_boot_ms() < until_ms) {
         uint64_t left_ms = minus(until_ms, clock_boot_ms());
         (void)job_wait(&lock->job, -1, 0,
-                       (int)smaller(left_ms, (uint64_t)poll_ms_of(lock)));
-        renew(lock);
+                       (int)smaller(left_ms, (uint64_t)lock_poll_ms(lock)));
+        lock_renew(lock);
     }
 }
 
@@ -621,7 +413,7 @@ static bool start(struct lock *lock)
                           .argv = lock->remote->child_argv,
                           .variables = variables,
                           .input = -1};
-    set_deadline(lock);
+    lock_set_deadline(lock);
     lock->has_started = job_start(&lock->job, &child);
     buffer_fini(&own);
     buffer_fini(&all);
@@ -633,14 +425,14 @@ static int hold(struct lock *lock)
 {
     struct child_job *job = &lock->job;
     job->awaits_survivors = true; // they must not run beside the next holder
-    watch_keys(lock);
+    lock_watch_keys(lock);
     while (job_is_running(job) && lock->state == HELD) {
-        (void)job_wait(job, -1, 0, poll_ms_of(lock));
-        renew(lock);
+        (void)job_wait(job, -1, 0, lock_poll_ms(lock));
+        lock_renew(lock);
         if (!is_over(lock) && atomic_exchange(&lock->needs_survey, false)) {
             check_contenders(lock);
         }
-        bool is_late = job_is_running(job) && clock_boot_ms() >= term_ms_of(lock);
+        bool is_late = job_is_running(job) && clock_boot_ms() >= lock_term_ms(lock);
         if (lock->state == HELD && (is_late || job->is_overdue)) {
             lock->state = UNRENEWED;
         }
@@ -678,9 +470,9 @@ static int confirm(struct lock *lock)
 {
     uint64_t end_ms = clock_boot_ms() + lock->ttl_ms;
     // The first iteration does not block: it handles a signal that arrived with the grant.
-    for (int poll_ms = 0; lock->job.signal == 0; poll_ms = poll_ms_of(lock)) {
+    for (int poll_ms = 0; lock->job.signal == 0; poll_ms = lock_poll_ms(lock)) {
         (void)job_wait(&lock->job, -1, 0, poll_ms);
-        renew(lock);
+        lock_renew(lock);
         if (lock->state == HELD && may_start(lock)) {
             break;
         }

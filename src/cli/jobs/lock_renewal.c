@@ -1,0 +1,166 @@
+#include "cli/jobs/lock_renewal.h"
+
+#include "api/lock.h"
+#include "base/clock.h"
+#include "base/extremes.h"
+#include "cli/console.h"
+
+#include <string.h>
+
+enum { RENEWALS_PER_TTL = 6 };
+
+consens_future_t *lock_submit(const struct lock *lock, consens_request_t *request)
+{
+    consens_future_t *future = remote_send(lock->client, request);
+    consens_future_then(future, job_wake_callback, NULL);
+    return future;
+}
+
+void lock_set_fence(const struct lock *lock, consens_request_t *request)
+{
+    consens_request_set_fence(request, lock->name, strlen(lock->name), lock->created);
+}
+
+bool lock_indicates_loss(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_PRECONDITION_FAILED ||
+           answer->code == CONSENS_NOT_FOUND || answer->code == CONSENS_NEW_CLUSTER;
+}
+
+/* Runs on the client's thread. The watch starts after our put, so any delete removes our lock. */
+static void handle_event(const struct consens_event *event, void *context)
+{
+    struct lock *lock = context;
+    for (uint32_t i = 0; i < event->item_count; i++) {
+        const struct consens_item *item = event->items[i];
+        if (item->reason != CONSENS_IS_THERE || item->created_revision > lock->created) {
+            atomic_store(&lock->is_deleted, true);
+        }
+    }
+    bool is_refused =
+        event->answer != NULL && (event->answer->code == CONSENS_UNAUTHORIZED ||
+                                  lock_indicates_loss(event->answer));
+    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_refused) {
+        atomic_store(&lock->needs_renewal, true);
+    }
+    job_wake();
+}
+
+/* Runs on the client's thread. */
+static void handle_prefix_event(const struct consens_event *event, void *context)
+{
+    struct lock *lock = context;
+    bool is_changed = event->kind == CONSENS_EVENT_RESET;
+    for (uint32_t i = 0; i < event->item_count; i++) {
+        is_changed = is_changed || lock_keys_may_compete(&lock->keys, event->items[i]);
+    }
+    if (is_changed) {
+        atomic_store(&lock->needs_survey, true);
+        job_wake();
+    }
+}
+
+static consens_request_t *request_watch(const struct lock *lock, struct cs_view prefix)
+{
+    consens_request_t *request = consens_request_watch(prefix.data, prefix.bytes);
+    consens_request_set_since(request, lock->created);
+    consens_request_set_keys_only(request);
+    consens_request_set_timeout(request, LOCK_NOTICE_MS);
+    return request;
+}
+
+void lock_watch_keys(struct lock *lock)
+{
+    if (lock->watch == NULL || consens_future_is_done(lock->watch)) {
+        consens_request_t *request = request_watch(lock, view_of_text(lock->name));
+        consens_request_set_exact(request);
+        consens_future_destroy(&lock->watch);
+        lock->watch = consens_watch(lock->client, request, handle_event, lock);
+        consens_request_destroy(&request);
+    }
+    if (lock->prefix_watch == NULL || consens_future_is_done(lock->prefix_watch)) {
+        consens_request_t *request = request_watch(lock, lock->keys.prefix);
+        consens_future_destroy(&lock->prefix_watch);
+        lock->prefix_watch =
+            consens_watch(lock->client, request, handle_prefix_event, lock);
+        consens_request_destroy(&request);
+    }
+}
+
+uint64_t lock_term_ms(const struct lock *lock)
+{
+    return lock->renewed_ms + lock->ttl_ms * 2 / 3;
+}
+
+void lock_set_deadline(struct lock *lock)
+{
+    uint64_t kill_ms = lock->renewed_ms + lock->ttl_ms * 5 / 6;
+    job_set_deadline(&lock->job, lock_term_ms(lock), kill_ms);
+}
+
+int lock_poll_ms(const struct lock *lock)
+{
+    return (int)smaller(lock->ttl_ms / 20, POLL_MAX_MS);
+}
+
+static void send_renewal(struct lock *lock, struct renewal *renewal)
+{
+    uint64_t useful_ms = smaller(lock->ttl_ms * 2 / 3, CONSENS_TIMEOUT_MAX_MS);
+    consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
+    lock_set_fence(lock, request);
+    consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
+    consens_request_set_timeout(request, (uint32_t)useful_ms);
+    lock->sent_ms = clock_boot_ms();
+    renewal->sent_ms = lock->sent_ms;
+    renewal->future = lock_submit(lock, request);
+}
+
+static void finish_renewal(struct lock *lock, struct renewal *renewal)
+{
+    const struct consens_answer *answer = consens_future_get(renewal->future);
+    if (answer->code == CONSENS_OK) {
+        // Responses come in any order.
+        lock->renewed_ms = larger(lock->renewed_ms, renewal->sent_ms);
+        lock->has_renewed = true;
+        lock_set_deadline(lock);
+        if (lock->watch != NULL) {
+            lock_watch_keys(lock);
+        }
+    } else if (lock_indicates_loss(answer)) {
+        lock->state = LOST;
+    } else if (remote_exit_code(answer) == CLI_DENIED) {
+        lock->state = DENIED;
+        (void)error_set(&lock->denial, "cannot be renewed (%s); it is left to expire",
+                        answer->detail);
+        console_sanitize(lock->denial.text);
+    } else {
+        atomic_store(&lock->needs_renewal, true);
+        lock->retry_ms = clock_boot_ms() + (uint64_t)lock_poll_ms(lock);
+    }
+    consens_future_destroy(&renewal->future);
+}
+
+static bool is_due(const struct lock *lock, uint64_t now_ms)
+{
+    return now_ms >= lock->sent_ms + lock->ttl_ms / RENEWALS_PER_TTL;
+}
+
+void lock_renew(struct lock *lock)
+{
+    uint64_t now_ms = clock_boot_ms();
+    struct renewal *unused = NULL;
+    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
+        struct renewal *renewal = &lock->renewals[i];
+        if (renewal->future != NULL && consens_future_is_done(renewal->future)) {
+            finish_renewal(lock, renewal);
+        }
+        unused = renewal->future == NULL ? renewal : unused;
+    }
+    if (atomic_load(&lock->is_deleted)) {
+        lock->state = LOST;
+    }
+    if (unused != NULL && lock->state == HELD && now_ms >= lock->retry_ms &&
+        (atomic_exchange(&lock->needs_renewal, false) || is_due(lock, now_ms))) {
+        send_renewal(lock, unused);
+    }
+}
