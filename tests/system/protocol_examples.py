@@ -22,7 +22,7 @@ words = {"id": "7", "key": '"example"', "value": '"1"', "name": json.dumps(leade
 rows = re.findall(r"^\| `(\w+)` \| `(\[id, .*?\])` \| (.*) \|$", page, re.M)
 for op, form, text in rows:
     form = re.sub(r"\b(id|key|value|name)\b", lambda word: words[word[0]], form)
-    socket.send(msgpack.packb(json.loads(re.sub(r"\{.*\}", txn, form))))
+    socket.send(msgpack.packb(json.loads(re.sub(r'\{"if".*\}', txn, form))))
     answer = msgpack.unpackb(socket.recv())
     while op == "cancel" and "event" in (answer[7] or {}):  # lines of the watch that it ends
         answer = msgpack.unpackb(socket.recv())

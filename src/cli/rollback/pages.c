@@ -84,7 +84,7 @@ static int fetch(struct undo_pages *pages, struct cursor *cursor)
         answer = consens_future_get(cursor->future);
     }
     consens_request_destroy(&request);
-    pages->is_lost = answer->code == CONSENS_CHANGES_LOST;
+    pages->last_code = answer->code;
     const int code = check_answer(pages, answer);
     if (code != CLI_OK) {
         return code;

@@ -23,8 +23,8 @@ struct undo_pages {
     struct canvass canvass;
     uint64_t cluster;
 
-    consens_client_t *planner; // of the canvass; NULL: any node
-    bool is_lost;              // no node's history reaches back far enough
+    consens_client_t *planner;   // of the canvass; NULL: any node
+    enum consens_code last_code; // of the latest request for a page
     struct undo_page totals; // of pages_preview(); has_more: too much for one transaction
     uint64_t txn_count;
     uint64_t first_written; // revisions

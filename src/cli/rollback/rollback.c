@@ -78,12 +78,12 @@ static int begin(struct rollback *rollback, const struct remote *given, char **p
     return code;
 }
 
-/* Says what would lead the user on, after the first page has failed. */
-static void explain_failure(const struct rollback *rollback, int code)
+/* Advises on a failed request for a page. */
+static void explain_failure(const struct rollback *rollback)
 {
     const struct undo_pages *pages = &rollback->pages;
     const struct remote *remote = &rollback->remote;
-    if (pages->is_lost) {
+    if (pages->last_code == CONSENS_CHANGES_LOST) {
         log_message("consens %s: on a machine with the backups, this shows a rollback "
                     "to the last one before that change, which also reverts all later "
                     "writes:",
@@ -91,7 +91,7 @@ static void explain_failure(const struct rollback *rollback, int code)
         hints_print(remote, (struct hint){.backup = HINTS_BACKUP_DIRECTORY,
                                           .time_s = clock_wall_us() / 1000000,
                                           .revision = pages->undoing.back_to});
-    } else if (code == CLI_NOT_APPLIED) {
+    } else if (pages->last_code == CONSENS_UNREACHABLE) {
         explain_port(remote);
     }
 }
@@ -177,8 +177,8 @@ static int write_all(struct rollback *rollback)
         print_way_back(rollback);
     } else if (code != CLI_UNKNOWN && pages->txn_count == 0) {
         log_message("consens %s: nothing was written", remote->command);
-    } else if (pages->is_lost) {
-        explain_failure(rollback, code);
+    } else if (pages->last_code == CONSENS_CHANGES_LOST) {
+        explain_failure(rollback);
     } else if (canvass_is_replaced(remote, pages->cluster)) {
         log_message(
             "consens %s: the cluster was replaced or restored, so this command "
@@ -221,7 +221,7 @@ static int finish(struct rollback *rollback, int code)
     const bool is_confirmed = rollback->remote.rollback.is_confirmed;
     if (code == CLI_OK) {
         code = pages_preview(pages, is_confirmed ? NULL : &rollback->report);
-        explain_failure(rollback, code);
+        explain_failure(rollback);
     }
     if (code == CLI_OK && pages->backup.kv == NULL) {
         pages->cluster = canvass_identify(pages->canvass.client);

@@ -63,6 +63,7 @@ routes=(
     'read 200 POST /-/json/get {"key":"a/k"}'
     'read 200 POST /-/json/list?wait=1s {"prefix":"a/"}'
     'any 400 POST /-/json/put {"key":"a/j"}'
+    'read 200 POST /-/undo?revision=1&prefix=a/'
     'read 200 GET /a/k'
     'read 200 GET /a/k?consistency=local'
     'read 200 GET /a/k?wait=1s'

@@ -77,6 +77,9 @@ done
 c put t/a 1 >out
 like 'a reader sees the difference' 'delete t/a.*exit 0' "$(said rollback t/ --revision "$past" --token-file reader)"
 like '... and cannot write it' 'nothing was written.exit 6' "$(said rollback t/ --revision "$past" --token-file reader --yes)"
+by_curl() { code -k -XPOST --oauth2-bearer "$(<"$1")" "https://127.0.0.1:${ports[0]}/-/undo?revision=$(now)&$2"; }
+is 'curl has the same rights' '200 403 403 200' \
+    "$(by_curl reader prefix=t/) $(by_curl reader 'prefix=t/&yes') $(by_curl 'a token' yes) $(by_curl 'a token' 'prefix=t/&yes')"
 
 # ---- clear
 for prefix in "t/it's \$HOME" $'t/\e[1m\n\xff!' "t/$(printf %03000d 0)" -dash; do
