@@ -78,7 +78,7 @@ static void put_name(struct list_output *listing, struct cs_view name)
     const char end = listing->remote->ends_with_zero ? '\0' : '\n';
     const char *advice = memchr(name.data, 0, name.bytes) != NULL
                              ? "use --json or -l"
-                             : "use -0, as in \"consens ls -0 | xargs -0\", or --json";
+                             : "add -0 for xargs -0, or use --json";
     buffer_append(out, name.data, name.bytes);
     if (listing->is_terminal) {
         escape_mask(out->data + out->bytes - name.bytes, name.bytes);

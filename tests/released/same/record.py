@@ -171,14 +171,14 @@ def read_file(match):
         return file.read().strip()
 
 
-def prepare(program, ports):
+def prepare(program, server, ports):
     """The environment of commands, and a configuration file for one open node."""
     os.mkdir("bin")
     os.symlink(program, "bin/consens")
     os.environ.update({f"PORT{index + 1}": str(port) for index, port in enumerate(ports[:-1])},
                       PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", ETCD=f"127.0.0.1:{ports[-1]}",
                       CONSENS_ENDPOINTS=f"tcp://127.0.0.1:{ports[0] + 20000}",
-                      RELEASED=RELEASED, TMPDIR=os.getcwd(), LC_ALL="C", no_proxy="*")
+                      SERVER=server, RELEASED=RELEASED, TMPDIR=os.getcwd(), LC_ALL="C", no_proxy="*")
     with open("one.cfg", "w", encoding="ascii") as file:
         file.write("server\n    log\n        segment = 40M\ncluster\n    node\n        n1\n"
                    f'            http = "127.0.0.1:{ports[0]}"\n            etcd = "127.0.0.1:{ports[-1]}"\n')
@@ -215,7 +215,7 @@ def main(program, directory, port_list, script, server="consens"):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     os.mkdir(directory)
     os.chdir(directory)
-    prepare(program, ports)
+    prepare(program, server, ports)
     session = Session(ports, server)
     try:
         json.dump(run(session, lines), sys.stdout, indent=1)

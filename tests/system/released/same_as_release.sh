@@ -53,7 +53,7 @@ for release in "${releases[@]}"; do
     lists=() # of this release, and of the later ones
     for later in "${!COMMITS[@]}"; do is_before "$later" "$release" || lists+=("$same/since-$later.txt"); done
     compare "since $release" "$same/since-$release.txt" "$release" current "${lists[@]}"
-    compare "$release's commands" "$same/commands-of-$release.txt" "$release" "mixed-$release" "${lists[@]}"
+    compare "$release's commands" "$same/commands-of-$release.txt" "$release" "mixed-$release" "${lists[@]}" "$same/commands-of-0.10.0.txt"
 done
 
 # Each command of the help, and each subcommand of its usage lines, such as `member rm|promote`.
