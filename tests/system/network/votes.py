@@ -108,18 +108,18 @@ def revoked_lease(number):
 
 
 def add_token(number):
-    return ask(WRITER, "PUT", f"/-/tokens/t{number}?all", '{"read": [""]}')[2].decode().strip()
+    return ask(WRITER, "PUT", f"/-/tokens/t{number}", '{"read": ["none/"]}')[2].decode().strip()
 
 
 def new_token(number):
     token = add_token(number)
-    return lambda node: ask(node, "GET", "/x?consistency=local", token=token)[0] == 404
+    return lambda node: ask(node, "GET", "/none/x?consistency=local", token=token)[0] == 404
 
 
 def revoked_token(number):
     token = add_token(number)
     ask(WRITER, "DELETE", f"/-/tokens/t{number}")
-    return lambda node: ask(node, "GET", "/x", token=token)[0] == 401
+    return lambda node: ask(node, "GET", "/none/x", token=token)[0] == 401
 
 
 CASES = [get, list_keys, header_of_an_empty_range, header_of_a_transaction_that_reads, read_at_the_revision,

@@ -21,6 +21,7 @@ done
 "$here/relay.py" carried $((trip_ms / 2)) 0 "${pairs[@]}" &
 helpers+=($!)
 until_true 20 test -e carried
+export CONSENS_MAX_LEVEL=6 # that of the earlier release
 start_all
 
 lead() { until_true 60 all_ready && as_root -f -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))" >/dev/null; }
