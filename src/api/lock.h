@@ -12,6 +12,8 @@
 #ifndef CONSENS_API_LOCK_H
 #define CONSENS_API_LOCK_H
 
+#include "base/bytes.h"
+
 #define LOCK_MARKER ".consens-lock"
 
 enum {
@@ -19,5 +21,12 @@ enum {
     LOCK_KILL_MS = 2000,   // from the loss of the lock until its command receives SIGKILL
     LOCK_GRACE_MS = LOCK_NOTICE_MS + LOCK_KILL_MS,
 };
+
+static inline bool lock_is_marker(struct cs_view key, struct cs_view owner)
+{
+    return owner.bytes > 0 && key.bytes > owner.bytes &&
+           view_is_text(view_of(key.data + owner.bytes, key.bytes - owner.bytes),
+                        "/" LOCK_MARKER);
+}
 
 #endif

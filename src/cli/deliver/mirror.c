@@ -4,6 +4,7 @@
  */
 #include "cli/deliver/mirror.h"
 
+#include "api/lock.h"
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
@@ -163,7 +164,11 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
             .name = view_of((const char *)item->key + skip, item->key_bytes - skip),
             .value = view_of(item->value, item->value_bytes),
             .created_revision = item->created_revision};
-        key_set_append(&mirror->next, &pair);
+        // A lock's marker would need a directory with the name of the lock's file.
+        if (!lock_is_marker(view_of(item->key, item->key_bytes),
+                            view_of(item->owner, item->owner_bytes))) {
+            key_set_append(&mirror->next, &pair);
+        }
     }
 }
 

@@ -10,14 +10,6 @@ static size_t cell_of(struct cs_view prefix)
     return digest_64(prefix.data, prefix.bytes, 0) % BROKEN_LOCK_CELLS;
 }
 
-static bool is_marker(const struct kv_item *item)
-{
-    const struct cs_view key = item->key;
-    const size_t bytes = item->owner.bytes;
-    return bytes > 0 && key.bytes > bytes &&
-           view_is_text(view_of(key.data + bytes, key.bytes - bytes), "/" LOCK_MARKER);
-}
-
 /* A holder ends its command before its own TTL does (K8), but not before a shorter one. */
 static bool has_holder_ended(const struct broken_locks *locks,
                              const struct kv_item *marker)
@@ -36,7 +28,8 @@ void broken_locks_note(struct broken_locks *locks,
     if (reason != REASON_OWNER_DELETED) {
         locks->expired_ttl_ms = reason == REASON_EXPIRED ? removed->ttl_ms : 0;
     }
-    if (is_marker(removed) && !has_holder_ended(locks, removed)) {
+    if (lock_is_marker(removed->key, removed->owner) &&
+        !has_holder_ended(locks, removed)) {
         const struct cs_view prefix =
             view_of(removed->key.data, removed->owner.bytes + 1);
         locks->until_ms[cell_of(prefix)] = time_ms + LOCK_GRACE_MS;

@@ -61,6 +61,9 @@ end_job TERM
 job=$syncer
 end_job TERM
 
+is 'a lock in the prefix does not stop a delivery' '0 A job' \
+    "$(exits lock app/job -- "$consens" sync app/ locked --once) $(cd locked && echo *)"
+
 set_key app/A 3
 follow --allow-empty
 until_true 30 has_delivered '=3'
