@@ -114,8 +114,8 @@ struct watching {   // the options of a watch
     uint64_t heartbeat_ms; // it gets a sync this often, even without changes; 0: rarely
 };
 
-struct
-    undoing { // the options of an undo, beside past.revision: the last one that it reverts
+// The options of an undo. past.revision is the last revision that it reverts.
+struct undoing {
     uint64_t back_to; // the revision to return to; without it, that before past.revision
     uint64_t as_of;   // keys that have changed after this revision are skipped
     struct cs_view state; // instead of revisions, a part of a backup (wire/undo.h)

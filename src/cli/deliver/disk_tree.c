@@ -165,7 +165,7 @@ static int descend(struct walk *walk, struct disk_tree_entry *entry)
     return error == 0 && walk->leave != NULL ? walk->leave(walk->context, entry) : error;
 }
 
-/* Reads all names first, because readdir() may return a name again that the visitor has replaced. */
+/* Reads all names first: readdir() may return a name again that the visitor has replaced. */
 // NOLINTNEXTLINE(misc-no-recursion)
 static int walk_directory(struct walk *walk, int directory, int twin)
 {

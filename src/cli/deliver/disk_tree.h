@@ -34,7 +34,7 @@ bool disk_tree_read_file(int parent,
                          const char *name,
                          size_t bytes_max,
                          struct cs_buffer *out);
-/* The digest (tree.h) of what `name` holds, as if it were at `path`. Zeros if no key can make it. */
+/* The digest (tree.h) of what `name` holds, as if it were at `path`. Zeros: no key can make it. */
 struct tree_digest disk_tree_digest(int parent, const char *name, struct cs_view path);
 /* Writes a private file, and syncs it. */
 int disk_tree_write_note(int parent, const char *name, struct cs_view content);
@@ -56,7 +56,7 @@ typedef int disk_tree_visit(void *context, const struct disk_tree_entry *entry);
 
 /* Visits the entries of `root`. */
 int disk_tree_each(int root, disk_tree_visit *visit, void *context);
-/* The same, with the `twin` tree or -1. `leave`, unless NULL, follows the entries of a directory. */
+/* The same, with the `twin` tree or -1. `leave`, unless NULL, follows a directory's entries. */
 int disk_tree_walk(int root,
                    int twin,
                    disk_tree_visit *enter,

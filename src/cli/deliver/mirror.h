@@ -50,7 +50,7 @@ int mirror_open(struct mirror *mirror,
                 const struct remote *remote,
                 bool follows,
                 uint64_t wait_ms);
-/* Does the work that is due. True: a listing has succeeded, and `keys` is to be delivered, or kept. */
+/* Does the work that is due. True: a listing has succeeded, and `keys` is what to deliver. */
 bool mirror_step(struct mirror *mirror);
 /* The time for job_wait() until the next step, or until `due_ms` of clock_now_ms(). */
 int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms);

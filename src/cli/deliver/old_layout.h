@@ -7,9 +7,10 @@
  *                 v7.manifest    the sorted digests (tree.h) of its entries
  *                 v7.origin      its last 4 bytes: the mode that --mode gave v7, or 0
  *
- * The current version gets the layout of target_dir.h in place, and then takes the name of the link.
- * It thus keeps its permissions, its readers and its watchers. Every step leaves all files readable,
- * unless the file system cannot exchange two names. The next call completes an interrupted one.
+ * The current version gets the layout of target_dir.h in place, and then takes the name of the
+ * link. It thus keeps its permissions, its readers and its watchers. Every step leaves all files
+ * readable, unless the file system cannot exchange two names. The next call completes an
+ * interrupted one.
  *
  * Thread: main only.
  */

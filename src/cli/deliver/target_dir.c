@@ -207,7 +207,7 @@ static int unlink_name(void *context, const struct disk_tree_entry *entry)
     return is_due && unlinkat(entry->parent, entry->name, 0) != 0 ? errno : 0;
 }
 
-/* Does all that follows the rename() of a switch, unless that is done. Each step may be repeated. */
+/* Does all that follows the rename() of a switch, unless that is done. Any step may repeat. */
 static int finish_switch(struct update *update)
 {
     struct version_home *home = &update->dir->home;

@@ -35,8 +35,8 @@ struct target_dir {
     mode_t file_mode;
     bool has_reload;
     bool is_refused; // the last failure: DIR, or a name in it, is another program's
-    uint64_t
-        next_ms; // an earlier update would shorten the life of a version; clock_now_ms()
+    // Of clock_now_ms(). An earlier update would shorten the life of a version.
+    uint64_t next_ms;
     // Private:
     char path[PATH_MAX];
     struct version_home home; // its files and `lock` are -1 until the lock is held

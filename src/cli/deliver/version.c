@@ -192,6 +192,12 @@ static int move(const struct disk_tree_entry *entry)
                                                                                : errno;
 }
 
+/* After a failure the entry is moved later, or written anew. */
+static bool link_to_twin(const struct disk_tree_entry *entry)
+{
+    return linkat(entry->parent, entry->name, entry->twin, entry->name, 0) == 0;
+}
+
 /* A directory, or another user's file, cannot be linked, and is moved after the switch. */
 static int carry_foreign(const struct writer *writer, const struct disk_tree_entry *entry)
 {
@@ -202,7 +208,7 @@ static int carry_foreign(const struct writer *writer, const struct disk_tree_ent
     if (entry->twin < 0 || tree_manifest_find(writer->manifest, entry->path) != NULL) {
         return block(writer, entry);
     }
-    (void)linkat(entry->parent, entry->name, entry->twin, entry->name, 0);
+    (void)link_to_twin(entry);
     return 0;
 }
 
@@ -229,7 +235,7 @@ static int carry_unchanged(const struct writer *writer,
     }
     if (writer->base->permissions == home->permissions ||
         !holds(entry->parent, entry, digest)) {
-        (void)linkat(entry->parent, entry->name, entry->twin, entry->name, 0);
+        (void)link_to_twin(entry);
     }
     return 0;
 }
@@ -306,7 +312,7 @@ static int fill(struct writer *writer, int root, const struct tree *tree, enum p
     return error;
 }
 
-/* Opens a new private directory, whose entries inherit the default ACL of DIR. -1 with errno set. */
+/* Opens a private directory, whose entries inherit the default ACL of DIR. Fails like open(). */
 static int open_stage(const struct version_home *home)
 {
     uint8_t acl[XATTR_SIZE_MAX];
@@ -369,7 +375,7 @@ struct waker {
     bool is_last; // earlier versions have a watched inode only as a hard link
 };
 
-/* False: the file is as it was. The copy need not be durable, because no reader survives a crash. */
+/* False: the file is as it was. The copy need not be durable: no reader survives a crash. */
 static bool substitute(struct waker *waker, const struct disk_tree_entry *entry)
 {
     const struct stat *status = &entry->status;

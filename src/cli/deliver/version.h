@@ -3,8 +3,8 @@
  * These functions write a version, and hand over from it to the next. An int result is 0 or an
  * errno; EEXIST means that a key needs the name `blocked`, which another program has made.
  *
- * An entry is foreign if the manifest lacks it. Foreign entries, and files whose keys are unchanged,
- * pass from each version to the next as they are, with any local edit.
+ * An entry is foreign if the manifest lacks it. Foreign entries, and files whose keys are
+ * unchanged, pass from each version to the next as they are, with any local edit.
  *
  * Thread: main only.
  */
@@ -66,14 +66,14 @@ int version_stage(struct version_home *home,
 /* Gives the staged version its name in DIR, and makes that and all notes durable. */
 int version_name_stage(const struct version_home *home, uint64_t number);
 void version_discard_stage(const struct version_home *home);
-/* After the switch, moves the foreign entries and local edits that version_stage() could not link. */
+/* After the switch, moves the foreign entries and edits that version_stage() could not link. */
 int version_hand_over(struct version_home *home,
                       const struct version *old,
                       const struct version *current);
 /*
  * Wakes the watchers of the version `number`: touches its directories, and substitutes a copy for
- * each file of `old` that `current` has replaced. Once that is done for all versions up to `old`, in
- * ascending order, the watched inode is deleted, but a reader still finds the same content.
+ * each file of `old` that `current` has replaced. Once that is done for all versions up to `old`,
+ * in ascending order, the watched inode is deleted, but a reader still finds the same content.
  */
 void version_wake_watchers(struct version_home *home,
                            uint64_t number,

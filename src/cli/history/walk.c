@@ -106,8 +106,8 @@ struct window {                // the revisions after `low`, up to `high`
     struct history_walk *walk; // the watch's thread owns its writes during a replay
     uint64_t low;
     uint64_t high;
-    uint64_t
-        spare_count; // the replay is given up after so many more revisions with writes
+    // The replay is given up after so many more revisions with writes.
+    uint64_t spare_count;
     atomic_uint_fast64_t event_count;
     atomic_bool is_over;
 };

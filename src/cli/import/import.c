@@ -1,7 +1,7 @@
 /*
- * import.c - `consens import FILE`: writes the keys, once import_check.c has accepted the whole file.
+ * import.c - `consens import FILE`: writes the keys, once import_check.c has accepted the file.
  *
- * Keys are batched into transactions, and the next batch is filled while a node applies the previous
+ * Keys are batched into transactions, and the next is filled while a node applies the previous
  * one. Only one batch is in flight, so the last line for a key wins. A batch that is definitely
  * rejected is resent key by key to find the invalid one. Keys with an owner are written last,
  * because the owner must exist; if it does not, they are skipped.

@@ -29,16 +29,15 @@ struct subreaper_request {
     uint64_t kill_ms;
 };
 
-enum {
-    SUBREAPER_SURVIVAL_MS = 5000
-}; // from SIGKILL until a process counts as a survivor
+// From SIGKILL until a process counts as a survivor.
+enum { SUBREAPER_SURVIVAL_MS = 5000 };
 
-struct
-    subreaper_report { // sent when the command has exited, and each minute for a survivor
-    int status;        // of waitpid()
-    int is_overdue;    // the deadline had passed
-    int has_survivor;  // SIGKILL has not ended the job; `status` is not set
-    pid_t survivor;    // 0: /proc hides it
+// Sent when the command has exited, and each minute for a survivor.
+struct subreaper_report {
+    int status;       // of waitpid()
+    int is_overdue;   // the deadline had passed
+    int has_survivor; // SIGKILL has not ended the job; `status` is not set
+    pid_t survivor;   // 0: /proc hides it
 };
 
 /* Starts the command, and exits with 0 when no descendant is left, or only survivors and no parent.

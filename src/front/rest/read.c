@@ -117,8 +117,9 @@ static bool is_for_one_page(struct cs_view option)
            text_has_option(option, "prefer-revision") || text_has_option(option, "at");
 }
 
-// Links to the same request, continued after the last key at the same revision. The path is rebuilt:
-// the client's own could terminate the link, or begin with two slashes and so name another host.
+// Links to the same request, continued after the last key at the same revision. The path is
+// rebuilt: the client's own could terminate the link, or begin with two slashes and so name another
+// host.
 static void link_next_page(struct exchange *exchange, const struct response *page)
 {
     struct cs_buffer *next = &exchange->notes;

@@ -10,8 +10,8 @@
 #include "kv/history/history.h"
 #include "kv/store/key_cursor.h"
 
-struct
-    changed_keys { // valid until the next apply, sweep or trim; all zero: there are none
+// Valid until the next apply, sweep or trim. All zero: there are none.
+struct changed_keys {
     const struct history *history;
     struct cs_buffer parts;
 };

@@ -78,12 +78,11 @@ struct history_record {
     uint64_t revision;
     uint64_t time_ms; // log time
     enum change_reason reason;
-    struct kv_item item;    // the new item; of a deleted one, only the key
-    struct kv_item old;     // the item before the change; all 0 if the key was created
-    bool is_old_value_lost; // `old` has only its key, its revisions and its version
-    bool
-        is_old_value_erased; // it is lost for that reason, and `old` has all other fields
-    bool is_value_erased;    // `item` has no value
+    struct kv_item item;      // the new item; of a deleted one, only the key
+    struct kv_item old;       // the item before the change; all 0 if the key was created
+    bool is_old_value_lost;   // `old` has only its key, its revisions and its version
+    bool is_old_value_erased; // and therefore lost; `old` has all other fields
+    bool is_value_erased;     // `item` has no value
     // Of a creation: the key's tombstone, which it has replaced (deletions.h). 0: none.
     uint64_t deleted_revision;
     enum change_reason deleted_reason;

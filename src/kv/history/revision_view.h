@@ -66,8 +66,8 @@ uint64_t revision_view_skip(const struct history *history,
                             uint64_t *work);
 
 struct revision_view_run { // consecutive records; valid until the next trim
-    const struct run
-        *sorted; // by key, and then by position. NULL: the index has no run for them
+    // By key, and then by position. NULL: the index has no run for them.
+    const struct run *sorted;
     uint32_t count;
 };
 

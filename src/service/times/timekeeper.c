@@ -9,9 +9,8 @@
 #include "base/timestamp.h"
 #include "kv/history/history.h"
 
-enum {
-    COMPARED_MS = 10 * 1000
-}; // the peers' reports reveal a wrong clock within 8 s (H5)
+// The peers' reports reveal a wrong clock within 8 s (H5).
+enum { COMPARED_MS = 10 * 1000 };
 
 /*
  * Runs in each turn. After a step the record pauses until the clock has been compared with the
