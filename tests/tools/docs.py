@@ -17,8 +17,8 @@ ROOT = Path(__file__).resolve().parents[2]
 README_LINES_MAX = 130
 GUIDE_WORDS_MAX = 1500
 # These are for look-up, and may have any length.
-REFERENCES = {"admin-api.md", "as-etcd.md", "compatibility.md", "etcd.md", "http.md", "protocol.md", "rare-cases.md",
-              "settings.md"}
+REFERENCES = {"admin-api.md", "as-etcd.md", "changelog.md", "compatibility.md", "etcd.md", "http.md", "protocol.md",
+              "rare-cases.md", "settings.md"}
 DOCS = Path("config/docs")
 # The messages, alerts and man pages of releases name these, so they must stay.
 RELEASED_LINKS = """admin-api.md as-etcd.md configuration.md containers.md going-back.md http.md protocol.md recipes.md
