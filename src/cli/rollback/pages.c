@@ -11,7 +11,7 @@ struct cursor {
     struct undo_page page;
 };
 
-struct key_range pages_range(const struct undo_pages *pages)
+struct key_range undo_pages_range(const struct undo_pages *pages)
 {
     return (struct key_range){view_of_text(pages->remote->arguments.values[0]),
                               view_of_text(pages->remote->values[OPTION_END])};
@@ -22,7 +22,7 @@ struct key_range pages_range(const struct undo_pages *pages)
 static consens_request_t *request_page(const struct undo_pages *pages,
                                        struct cs_view after)
 {
-    const struct key_range range = pages_range(pages);
+    const struct key_range range = undo_pages_range(pages);
     consens_request_t *request =
         request_of(OP_UNDO, range.key.data, range.key.bytes, NULL, 0);
     request->base.undoing = pages->undoing;
@@ -121,27 +121,39 @@ static void close_cursor(struct cursor *cursor)
     buffer_fini(&cursor->after);
 }
 
-int pages_preview(struct undo_pages *pages, struct rollback_report *report)
+/* Joins the pages while they fit into one transaction, however many keys were compared. */
+static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
+{
+    struct undo_page *whole = &pages->whole;
+    struct undo_change change;
+    for (struct cs_view rest = page->changes;
+         !whole->has_more && undo_change_take(&rest, &change);) {
+        change.current = view_of(NULL, 0);
+        undo_change_pack(&pages->changes, &change);
+        pages->change_bytes += undo_change_bytes(&change);
+        pages->change_count++;
+        whole->has_more =
+            pages->change_count > UNDO_PAGE_KEYS ||
+            (pages->change_count > 1 && pages->change_bytes > UNDO_PAGE_BYTES);
+    }
+    whole->changes = view_of_buffer(&pages->changes);
+    whole->level = page->level;
+    whole->added_bytes += page->added_bytes;
+    whole->removed_bytes += page->removed_bytes;
+    whole->replaced_bytes += page->replaced_bytes;
+    whole->room_bytes = page->room_bytes;
+}
+
+int undo_pages_preview(struct undo_pages *pages, struct rollback_report *report)
 {
     struct cursor cursor = {0};
-    struct undo_page *totals = &pages->totals;
-    uint64_t count = 0;
     int code = CLI_OK;
     while ((code = fetch(pages, &cursor)) == CLI_OK) {
-        struct undo_change change;
-        for (struct cs_view rest = cursor.page.changes;
-             undo_change_take(&rest, &change);) {
-            count++;
-        }
-        totals->added_bytes += cursor.page.added_bytes;
-        totals->removed_bytes += cursor.page.removed_bytes;
-        totals->replaced_bytes += cursor.page.replaced_bytes;
-        totals->room_bytes = cursor.page.room_bytes;
+        add_to_whole(pages, &cursor.page);
         if (!advance(&cursor, report)) {
             break;
         }
     }
-    totals->has_more = count > UNDO_PAGE_KEYS || totals->added_bytes > UNDO_PAGE_BYTES;
     close_cursor(&cursor);
     return code;
 }
@@ -222,15 +234,21 @@ static int write_from(struct undo_pages *pages,
  * The quota ignores the space that a transaction frees, so a full store first gets the writes that
  * free space. A change of one page stays atomic if it adds data, since the rest might not fit.
  */
-int pages_write(struct undo_pages *pages, struct rollback_report *report)
+int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
 {
-    const struct undo_page *totals = &pages->totals;
-    const bool may_free =
-        totals->removed_bytes > 0 &&
-        (totals->has_more || totals->added_bytes <= totals->removed_bytes);
+    const struct undo_page *whole = &pages->whole;
+    const bool may_free = whole->removed_bytes > 0 &&
+                          (whole->has_more || whole->added_bytes <= whole->removed_bytes);
     struct cursor cursor = {0};
+    // Without no_cascade, only a page that was planned for writing is safe.
+    const bool is_one = !whole->has_more && whole->level >= LEVEL_UNDO;
+    int code = is_one ? write_page(pages, whole, may_free, true) : OUTDATED;
     pages->undoing.is_confirmed = true;
-    int code = write_from(pages, &cursor, may_free, report);
+    if (code == CLI_OK) {
+        rollback_report_page(report, whole);
+    } else if (code == OUTDATED) {
+        code = write_from(pages, &cursor, may_free, report);
+    }
     if (code == FULL) {
         struct cursor freeing = {0};
         pages->undoing.only_frees = true;
@@ -241,4 +259,11 @@ int pages_write(struct undo_pages *pages, struct rollback_report *report)
     }
     close_cursor(&cursor);
     return code;
+}
+
+void undo_pages_fini(struct undo_pages *pages)
+{
+    canvass_close(&pages->canvass);
+    backup_fini(&pages->backup);
+    buffer_fini(&pages->changes);
 }

@@ -25,17 +25,22 @@ struct undo_pages {
 
     consens_client_t *planner;   // of the canvass; NULL: any node
     enum consens_code last_code; // of the latest request for a page
-    struct undo_page totals; // of pages_preview(); has_more: too much for one transaction
+    // The sum of undo_pages_preview(). With has_more it exceeds one transaction, and lacks changes.
+    struct undo_page whole;
+    struct cs_buffer changes;
+    size_t change_bytes;
+    uint32_t change_count;
     uint64_t txn_count;
     uint64_t first_written; // revisions
     uint64_t last_written;
 };
 
-/* Sets `totals`, and passes each page to the report, which may be NULL. */
-int pages_preview(struct undo_pages *pages, struct rollback_report *report);
+/* Sets `whole`, and passes each page to the report, which may be NULL. */
+int undo_pages_preview(struct undo_pages *pages, struct rollback_report *report);
 /* After that: writes the pages, and passes them to the report. */
-int pages_write(struct undo_pages *pages, struct rollback_report *report);
+int undo_pages_write(struct undo_pages *pages, struct rollback_report *report);
+void undo_pages_fini(struct undo_pages *pages);
 /* The command's range. */
-struct key_range pages_range(const struct undo_pages *pages);
+struct key_range undo_pages_range(const struct undo_pages *pages);
 
 #endif

@@ -103,8 +103,8 @@ static void explain_failure(const struct rollback *rollback)
 static int check_extent(struct rollback *rollback)
 {
     const struct remote *remote = &rollback->remote;
-    const struct undo_page *totals = &rollback->pages.totals;
-    const bool is_final = totals->replaced_bytes > totals->room_bytes;
+    const struct undo_page *whole = &rollback->pages.whole;
+    const bool is_final = whole->replaced_bytes > whole->room_bytes;
     rollback->confirmation.is_forced = is_final || rollback->is_emptying;
     if (remote->is_forced || !rollback->confirmation.is_forced) {
         return CLI_OK;
@@ -144,8 +144,7 @@ static void print_way_back(const struct rollback *rollback)
 {
     const struct undo_pages *pages = &rollback->pages;
     const bool is_alone = pages->last_written - pages->first_written < pages->txn_count;
-    if (pages->txn_count == 0 ||
-        pages->totals.replaced_bytes > pages->totals.room_bytes) {
+    if (pages->txn_count == 0 || pages->whole.replaced_bytes > pages->whole.room_bytes) {
         return;
     }
     log_message("consens %s: %s", rollback->remote.command,
@@ -162,11 +161,11 @@ static int write_all(struct rollback *rollback)
 {
     struct undo_pages *pages = &rollback->pages;
     const struct remote *remote = &rollback->remote;
-    if (pages->totals.has_more) {
+    if (pages->whole.has_more) {
         print_command(rollback, "this takes several transactions. If it is interrupted, "
                                 "continue with:");
     }
-    const int code = pages_write(pages, &rollback->report);
+    const int code = undo_pages_write(pages, &rollback->report);
     console_clear_progress();
     if (code == CLI_OK) {
         rollback_report_totals(&rollback->report, pages->last_written,
@@ -196,9 +195,9 @@ static int write_all(struct rollback *rollback)
 static bool is_emptying(struct rollback *rollback)
 {
     const struct undo_pages *pages = &rollback->pages;
-    const struct key_range range = pages_range(pages);
-    if (pages->revision > 0 || pages->totals.added_bytes > 0 ||
-        pages->totals.removed_bytes == 0) {
+    const struct key_range range = undo_pages_range(pages);
+    if (pages->revision > 0 || pages->whole.added_bytes > 0 ||
+        pages->whole.removed_bytes == 0) {
         return false;
     }
     // It only deletes, so the keys that it spares are the wanted ones.
@@ -220,7 +219,7 @@ static int finish(struct rollback *rollback, int code)
     struct undo_pages *pages = &rollback->pages;
     const bool is_confirmed = rollback->remote.rollback.is_confirmed;
     if (code == CLI_OK) {
-        code = pages_preview(pages, is_confirmed ? NULL : &rollback->report);
+        code = undo_pages_preview(pages, is_confirmed ? NULL : &rollback->report);
         explain_failure(rollback);
     }
     if (code == CLI_OK && pages->backup.kv == NULL) {
@@ -233,8 +232,7 @@ static int finish(struct rollback *rollback, int code)
     } else if (code == CLI_OK) {
         code = preview(rollback);
     }
-    canvass_close(&pages->canvass);
-    backup_fini(&pages->backup);
+    undo_pages_fini(pages);
     return code;
 }
 
@@ -249,7 +247,7 @@ static int load_backup(struct rollback *rollback, const char *path)
     if (code == CLI_OK) {
         pages->cluster = canvass_identify(pages->canvass.client);
         rollback->is_emptying =
-            backup_part_pack(&part, &pages->backup, 0, pages_range(pages),
+            backup_part_pack(&part, &pages->backup, 0, undo_pages_range(pages),
                              view_of(NULL, 0)) == 0;
     }
     buffer_fini(&part);

@@ -41,6 +41,12 @@ deletion=$(revision_of clear many/)
 is 'a large undo has pages' 'true many/001000' "$(post "revision=$deletion&yes" | jq -r '.more, .after' | xargs)"
 is '... of which after names the next' 'false 1500' "$(post "revision=$deletion&yes&after=many/001000" | jq .more) $(c ls many/ --count)"
 
+# ---- few changes among many keys
+c snapshot save backup >out
+{ c del many/000001 && wrong=$(revision_of del many/001500); } >out
+is 'a small rollback is one transaction' "2 $((wrong + 1))" \
+    "$(c rollback many/ --from backup --yes --json 2>err | jq '.create, .revision' | xargs)"
+
 # ---- the rollback's own writes would push the rest of it out of the history
 fill big/ 3000 1000
 past=$(revision_of ls --count)
