@@ -217,8 +217,7 @@ void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,
                          const struct consens_answer *cleared)
 {
-    if (!terminal_is(stderr) ||
-        view_is_text(view_of(cleared->value, cleared->value_bytes), "0")) {
+    if (!terminal_is(stderr)) {
         return;
     }
     const struct remote everywhere = {.flags[OPTION_ALL] = true};

@@ -118,6 +118,13 @@ void remote_print_word(const struct remote *remote, const struct consens_answer 
     (void)puts(answer->word);
 }
 
+static bool has_cleared_nothing(const struct remote *remote,
+                                const struct consens_answer *answer)
+{
+    return remote->operation == OP_CLEAR &&
+           view_is_text(view_of(answer->value, answer->value_bytes), "0");
+}
+
 /* A read has the names of HTTP's JSON form. A write's `revision` is the one that it made. */
 static void write_revisions(struct json *json,
                             const struct remote *remote,
@@ -127,8 +134,9 @@ static void write_revisions(struct json *json,
         json_put_u64(json, "revision", answer->item_revision);
         json_put_u64(json, "created", answer->created_revision);
         json_put_u64(json, "store_revision", answer->revision);
-    } else {
-        json_put_u64(json, "revision", answer->revision);
+    } else { // the store's revision would make an undo revert another client's write
+        json_put_u64(json, "revision",
+                     has_cleared_nothing(remote, answer) ? 0 : answer->revision);
     }
     json_put_u64(json, "item_revision", answer->item_revision);
     json_put_u64(json, "created_revision", answer->created_revision);
@@ -323,7 +331,8 @@ int remote_run(const struct remote *remote,
         (remote->is_json ? print_json : print_text)(remote, answer);
         code = console_flush(check_whole(remote, answer));
     }
-    if (remote->operation == OP_CLEAR && answer->applied == CONSENS_APPLIED_YES) {
+    if (remote->operation == OP_CLEAR && answer->applied == CONSENS_APPLIED_YES &&
+        !has_cleared_nothing(remote, answer)) {
         hints_explain_clear(remote, client, answer);
     }
     consens_client_destroy(&client);

@@ -56,6 +56,8 @@ run put r/a 3 --if-revision "$(field_of "$out" revision)"
 is 'its revision serves a compare-and-swap after other writes' '0 updated' "$code $out"
 run clear r/ --json
 is 'clear has the revision that it made' $((last + 2)) "$(field_of "$out" revision)"
+run clear r/ --json
+is '... or 0, so that an undo reverts no other write' 0 "$(field_of "$out" revision)"
 run add jobs/ resize --json
 is 'the key of add is the new key' resize "$("$consens" get "$(field_of "$out" key)")"
 run add $'db/password\nq/' 1
