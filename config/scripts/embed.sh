@@ -6,7 +6,10 @@ echo '#include "front/rest/assets.h"'
 index=0
 for file; do
     index=$((index + 1))
-    bytes=$(od -An -v -tu1 "$file")
+    case $file in # JSON loses its indentation, to stay within the limit of assets.h
+    *.json) bytes=$(sed 's/^ *//' "$file" | od -An -v -tu1) ;;
+    *) bytes=$(od -An -v -tu1 "$file") ;;
+    esac
     echo "static const uint8_t file_${index}[] = {"
     printf '%s\n' "$bytes" | sed 's/ *\([0-9][0-9]*\)/\1,/g'
     echo '0};' # C has no empty arrays
