@@ -86,7 +86,10 @@ def can_be_sent(request):
     """HTTP names folders by their slash; the client protocol compares with one revision, and has sessions."""
     if request["front"] == "http":
         is_folder = b"/" in request.get("key", b"") and request["key"][:2] != b"-/"
-        return "session" not in request and (is_folder or request["op"] not in ("clear", "add"))
+        # HTTP reads an `after` like /z as a listed path, unless the list may have that key.
+        after = request.get("after", b"")
+        is_path = after.startswith(b"/") and not (after.startswith(request["key"]) and "end" not in request)
+        return "session" not in request and not is_path and (is_folder or request["op"] not in ("clear", "add"))
     return len(request.get("if_revision", [0])) == 1 and \
         not (request["op"] in ("get", "head") and request.keys() & {"if_revision", "if_exists"}) and \
         not request.get("is_count")

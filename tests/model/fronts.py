@@ -306,7 +306,8 @@ class Http:
 class ZeroMq:
     OPTIONS = ("ttl_ms", "owner", "keep", "prev", "if_absent", "if_exists", "fence", "once", "after",
                "limit", "delimiter", "keys", "session", "consistency", "min_revision", "timeout_ms", "wait_ms",
-               "end", "count", "owned_by", "revision", "prefer_revision", "prev_item", "keep_value", "must_exist")
+               "end", "count", "owned_by", "revision", "prefer_revision", "prev_item", "keep_value", "must_exist",
+               "all")
     context = zmq.Context()
 
     def __init__(self, address):

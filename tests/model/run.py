@@ -62,7 +62,7 @@ class Player:
 
     def clear(self):
         front = self.fronts[0]["zmq"]
-        front.ask({"op": "clear", "key": b""})
+        front.ask({"op": "clear", "key": b"", "all": True})
         _, answer = front.ask({"op": "list", "key": b""})
         if answer[0] != "ok" or answer[5]:
             raise Difference(f"keys are left after all were deleted: {answer}")

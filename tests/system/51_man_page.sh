@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The examples of the man page run as they stand, and do what the page says.
 . "$(dirname "$0")/lib.sh"
-mapfile -t examples < <(sed -n 's/\\-/-/g; s/^\.Dl //p' "$here/../../config/consens.1")
-is 'each example has its check below' 6 ${#examples[@]}
+mapfile -t examples < <(sed -n 's/\\-/-/g; s/\\&//g; s/^\.Dl //p' "$here/../../config/consens.1")
+is 'each example has its check below' 7 ${#examples[@]}
 
 free_ports 1
 start_all
@@ -32,7 +32,7 @@ prints 1 '^mydata \(0\)$'
 prints 2 '^\{.*revision":41,.*\} \(0\)$'
 prints 3 '^updated \(0\)$'
 prints 3 'at revision 42.* \(3\)$'
-prints 4 '^locks/deploy=43 locks/deploy \(0\)$'
+prints 4 '^locks/deploy=43 locks/deploy locks/deploy/.consens-lock \(0\)$'
 is 'the lock is free again' '' "$(consens ls locks/)"
 
 (eval "exec ${examples[5]}") >reloads 2>&1 &
@@ -43,3 +43,6 @@ consens put config/website other --quiet
 consens put config/web new --quiet
 until_true 10 grep -q new reloads
 is "${examples[5]}" $'reload web for config/web=old\nreload web for config/web=new' "$(uniq reloads)"
+
+for key in $'app/a\nb' "app/c 'd"; do consens put "$key" "${#key}" --quiet; done
+prints 6 '^78 \(0\)$'

@@ -376,14 +376,11 @@ static void every_header_is_described_with_its_query_form(void **state)
 {
     (void)state;
     // These are no options: HTTP, browsers and proxies define them.
-    bool is_described[HEAD_FIELDS] = {[HEAD_HOST] = true,
-                                      [HEAD_ACCEPT] = true,
-                                      [HEAD_CONTENT_RANGE] = true,
-                                      [HEAD_IF_UNMODIFIED_SINCE] = true,
-                                      [HEAD_SEC_FETCH_MODE] = true,
-                                      [HEAD_X_FORWARDED_PREFIX] = true,
-                                      [HEAD_AUTHORIZATION] = true,
-                                      [HEAD_COOKIE] = true};
+    bool is_described[HEAD_FIELDS] = {
+        [HEAD_HOST] = true,           [HEAD_ACCEPT] = true,
+        [HEAD_CONTENT_RANGE] = true,  [HEAD_IF_UNMODIFIED_SINCE] = true,
+        [HEAD_SEC_FETCH_MODE] = true, [HEAD_X_FORWARDED_PREFIX] = true,
+        [HEAD_AUTHORIZATION] = true,  [HEAD_COOKIE] = true};
     const char *component = NULL;
     json_t *parameter = NULL;
     assert_true(find_route("GET", "/k", ""));

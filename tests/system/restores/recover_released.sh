@@ -21,7 +21,7 @@ for archive in "$here"/../released/*/cluster.tar.xz; do
     folder=${archive%/*}
     commit=$(basename "$folder")
     [[ ${FORMATS:-} == all || $commit == ab99a58 || $commit == 194b805 ]] || continue
-    rm -rf cluster
+    rm -rf cluster file
     # Of the zeros that files are prepared with, none is written.
     # shellcheck disable=SC2016 # tar's shell expands it
     tar --no-same-owner -xJf "$archive" cluster/n1 --to-command='mkdir -p "${TAR_FILENAME%/*}" &&
