@@ -21,7 +21,7 @@ static const struct {
     [UNDO_DELETE] = {.word = "delete"},
     [UNDO_SKIP_CHANGED] = {"skip", "changed", "it has changed since"},
     [UNDO_SKIP_EXPIRED] = {"skip", "expired", "it would have expired since"},
-    [UNDO_SKIP_NO_OWNER] = {"skip", "no_owner", "its owner is gone"},
+    [UNDO_SKIP_NO_OWNER] = {"skip", "no_owner", "its owner is gone, or is not yours"},
     [UNDO_SKIP_NO_LEASE] = {"skip", "no_lease", "its lease has ended, or is not yours"},
     [UNDO_SKIP_OWNING] = {"skip", "owning", "it owns other keys"},
     [UNDO_SKIP_ERASED] = {"skip", "erased", "its old value was erased"},

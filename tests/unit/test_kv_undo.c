@@ -233,6 +233,26 @@ static void a_key_returns_with_the_time_that_it_had_left(void **state)
     assert_int_equal(item_of("long").deadline_ms, 600 + 1000);
 }
 
+static void a_key_that_its_holder_kept_renewing_has_not_expired(void **state)
+{
+    (void)state;
+    const uint64_t good = commit("['put', 'a', '1', {'ttl_ms': 500}], ['put', 'b', '1', "
+                                 "{'ttl_ms': 500}], ['put', 'c', '1', {'ttl_ms': 500}]");
+    commit("['put', 'a', '2', {'ttl_ms': 500}], ['put', 'b', '2', {'ttl_ms': 500}], "
+           "['delete', 'c']");
+    now_ms = 400;
+    (void)apply((struct operation){.number = OP_TOUCH, .key = view_of_text("a")});
+    (void)apply((struct operation){.number = OP_TOUCH, .key = view_of_text("b")});
+    (void)apply(
+        (struct operation){.number = OP_PUT, .key = view_of_text("c"), .ttl_ms = 500});
+    const uint64_t last = clear("b");
+    now_ms = 600;
+    assert_string_equal(
+        run((struct undo_query){.since = good, .until = last, .is_confirmed = true}),
+        "update a, create b, expired c"); // c has another holder now
+    assert_int_equal(item_of("a").deadline_ms, 900);
+}
+
 static void below_its_level_an_undo_skips_keys_with_a_ttl(void **state)
 {
     (void)state;
@@ -472,6 +492,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_small_undo_is_one_transaction_and_repeats_harmlessly),
         TEST(a_key_returns_with_the_time_that_it_had_left),
+        TEST(a_key_that_its_holder_kept_renewing_has_not_expired),
         TEST(below_its_level_an_undo_skips_keys_with_a_ttl),
         TEST(a_key_returns_to_its_lease_while_that_exists),
         TEST(an_erased_value_is_skipped),

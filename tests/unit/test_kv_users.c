@@ -442,7 +442,7 @@ static void a_save_has_the_users_of_its_start_with_their_sessions_and_keys(void 
     buffer_fini(&records);
 }
 
-enum { LEVEL_AT = 2 * STATE_RECORD_HEAD_BYTES + KV_TOTALS * sizeof(uint64_t) };
+enum { LEVEL_AT = (size_t)2 * STATE_RECORD_HEAD_BYTES + KV_TOTALS * sizeof(uint64_t) };
 
 static void every_changed_bit_and_every_missing_record_is_refused(void **state)
 {

@@ -13,6 +13,8 @@
 #include "cli/remote/local_time.h"
 #include "cli/rollback/pages.h"
 
+#include <inttypes.h>
+
 // clang-format off
 #define YES_OPTION                                                                       \
     {"yes", NULL, CLI_FIELD(struct remote, rollback.is_confirmed),                       \
@@ -24,7 +26,7 @@ const struct cli_option cli_rollback_options[] = {
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
      .help = "go back to a backup, or to a snapshot of etcd.\n"
              "In a directory: the newest backup, or the last one\n"
-             "before --at and --revision"},
+             "before --at and --revision. A file must have that revision"},
     YES_OPTION,
     {0},
 };
@@ -238,20 +240,30 @@ static int finish(struct rollback *rollback, int code)
 
 /* ---- the commands ---- */
 
-static int load_backup(struct rollback *rollback, const char *path)
+/* The file may be replaced after a preview, so the confirmation also names its revision. */
+static int load_backup(struct rollback *rollback, const char *path, uint64_t *revision)
 {
     struct undo_pages *pages = &rollback->pages;
     const int code = list_load_backup(rollback->remote.command, path, &pages->backup);
-    struct cs_buffer part = {0};
-    rollback->confirmation.backup = path;
-    if (code == CLI_OK) {
-        pages->cluster = canvass_identify(pages->canvass.client);
-        rollback->is_emptying =
-            backup_part_pack(&part, &pages->backup, 0, undo_pages_range(pages),
-                             view_of(NULL, 0)) == 0;
+    if (code != CLI_OK) {
+        return code;
     }
+    const uint64_t found = kv_revision(pages->backup.kv);
+    if (*revision != 0 && *revision != found) {
+        log_message("consens rollback: this backup has revision %" PRIu64 ", not %" PRIu64
+                    ", so nothing was written. Preview it without --revision",
+                    found, *revision);
+        return CLI_USAGE;
+    }
+    struct cs_buffer part = {0};
+    *revision = found;
+    rollback->confirmation.backup = path;
+    pages->cluster = canvass_identify(pages->canvass.client);
+    rollback->is_emptying =
+        backup_part_pack(&part, &pages->backup, 0, undo_pages_range(pages),
+                         view_of(NULL, 0)) == 0;
     buffer_fini(&part);
-    return code;
+    return CLI_OK;
 }
 
 static int resolve_time(struct rollback *rollback, const char *at, uint64_t *out_revision)
@@ -279,21 +291,21 @@ int cli_run_rollback(struct remote *remote)
         return CLI_USAGE;
     }
     const char *at = remote->values[OPTION_AT];
-    if ((at != NULL) + (revision > 0) + (remote->backup != NULL) != 1) {
-        log_message(
-            "consens rollback: pass exactly one of --at TIME, --revision N and "
-            "--from BACKUP. Only a directory of backups takes a time or a revision");
+    if ((at != NULL) == (revision > 0 || remote->backup != NULL)) {
+        log_message("consens rollback: pass one of --at TIME, --revision N and "
+                    "--from BACKUP. Only a directory of backups takes a time");
         return CLI_USAGE;
     }
     struct rollback rollback = {0};
     code = begin(&rollback, remote, remote->arguments.values);
     if (code == CLI_OK && remote->backup != NULL) {
-        code = load_backup(&rollback, remote->backup);
+        code = load_backup(&rollback, remote->backup, &revision);
     } else if (code == CLI_OK && at != NULL) {
         code = resolve_time(&rollback, at, &revision);
     }
     rollback.pages.undoing.has_back_to = remote->backup == NULL;
-    rollback.pages.undoing.back_to = rollback.confirmation.revision = revision;
+    rollback.pages.undoing.back_to = remote->backup == NULL ? revision : 0;
+    rollback.confirmation.revision = revision;
     return finish(&rollback, code);
 }
 

@@ -64,8 +64,9 @@ static uint64_t position_at(const struct part *part, uint32_t rank)
                                     : part->sort.first + key_sort_get(&part->sort, rank);
 }
 
-static uint64_t
-search(const struct history *history, const struct part *part, struct key_cursor cursor)
+/* The number of records before the cursor. */
+static uint32_t
+rank_of(const struct history *history, const struct part *part, struct key_cursor cursor)
 {
     uint32_t low = 0;
     uint32_t high = part->run.count;
@@ -78,7 +79,7 @@ search(const struct history *history, const struct part *part, struct key_cursor
             low = middle + 1;
         }
     }
-    return low < part->run.count ? position_at(part, low) : 0;
+    return low;
 }
 
 uint64_t changed_keys_find(const struct changed_keys *keys,
@@ -87,7 +88,9 @@ uint64_t changed_keys_find(const struct changed_keys *keys,
 {
     uint64_t first = 0;
     for (size_t i = 0; i < count_parts(keys); i++) {
-        const uint64_t position = search(keys->history, part_at(keys, i), cursor);
+        const struct part *part = part_at(keys, i);
+        const uint32_t rank = rank_of(keys->history, part, cursor);
+        const uint64_t position = rank < part->run.count ? position_at(part, rank) : 0;
         if (position != 0 &&
             (first == 0 || view_compare(history_key(keys->history, position),
                                         history_key(keys->history, first)) < 0)) {
@@ -96,4 +99,22 @@ uint64_t changed_keys_find(const struct changed_keys *keys,
         *work += SEARCH_WORK * (1 + visits_of_long_key(cursor.key.bytes));
     }
     return first;
+}
+
+uint64_t changed_keys_find_last(const struct changed_keys *keys,
+                                struct cs_view key,
+                                uint64_t *work)
+{
+    for (size_t i = count_parts(keys); i-- > 0;) {
+        const struct part *part = part_at(keys, i);
+        const uint32_t rank =
+            rank_of(keys->history, part, (struct key_cursor){AFTER_KEY, key});
+        const uint64_t position = rank > 0 ? position_at(part, rank - 1) : 0;
+        *work += SEARCH_WORK * (1 + visits_of_long_key(key.bytes));
+        if (position != 0 &&
+            view_compare(history_key(keys->history, position), key) == 0) {
+            return position;
+        }
+    }
+    return 0;
 }

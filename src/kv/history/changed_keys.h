@@ -33,5 +33,9 @@ void changed_keys_fini(struct changed_keys *keys);
 uint64_t changed_keys_find(const struct changed_keys *keys,
                            struct key_cursor cursor,
                            uint64_t *work);
+/* The position of the last record of that key. 0: there is none. */
+uint64_t changed_keys_find_last(const struct changed_keys *keys,
+                                struct cs_view key,
+                                uint64_t *work);
 
 #endif

@@ -20,7 +20,7 @@ static uint64_t erase_old_value(struct header *header)
         value += item_value(header->old).data - value;
     }
     memset(value, 0, header->old_value_bytes);
-    return header->old_value_bytes / WORK_COPIED_BYTES;
+    return (uint64_t)header->old_value_bytes / WORK_COPIED_BYTES;
 }
 
 void history_erase_begin(struct history *history, struct cs_view key, uint64_t revision)

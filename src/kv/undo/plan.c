@@ -6,6 +6,7 @@
 #include "kv/undo/plan.h"
 
 #include "base/extremes.h"
+#include "kv/auth/account_rights.h"
 #include "kv/history/deletion_size.h"
 #include "kv/pace.h"
 #include "kv/state.h"
@@ -190,6 +191,25 @@ static bool would_cascade(struct plan *plan, struct cs_view key)
     return was_owning(plan, key);
 }
 
+static bool may_write(const struct plan *plan, struct cs_view key)
+{
+    const struct account *account = kv_account_by_id(plan->kv, plan->query->user);
+    const struct user *user = kv_user_by_id(plan->kv, plan->query->user);
+    if (account != NULL) {
+        return !kv_auth_is_enabled(plan->kv) ||
+               account_may_run(account,
+                               &(struct command){.op = {.number = OP_PUT, .key = key}},
+                               &(struct branches){0}, &(struct missing_right){0});
+    }
+    return user == NULL || user->is_admin || user_is_granted(user, key, true);
+}
+
+/* Naming such an owner would have the whole page refused. A reader only previews. */
+static bool has_foreign_owner(const struct plan *plan, const struct operation *put)
+{
+    return !may_write(plan, put->owner) && may_write(plan, put->key);
+}
+
 static enum undo_action judge(struct plan *plan, const struct wanted *wanted)
 {
     const enum undo_action action = judge_alone(plan, wanted);
@@ -197,7 +217,8 @@ static enum undo_action judge(struct plan *plan, const struct wanted *wanted)
         return UNDO_SKIP_OWNING;
     }
     if (is_put(action) && wanted->put.owner.bytes > 0 &&
-        !will_have_owner(plan, wanted->put.owner)) {
+        (has_foreign_owner(plan, &wanted->put) ||
+         !will_have_owner(plan, wanted->put.owner))) {
         return UNDO_SKIP_NO_OWNER;
     }
     return action;

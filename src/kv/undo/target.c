@@ -7,6 +7,32 @@
 
 /* ---- the history ---- */
 
+/* The time that the item had left at `time_ms`. 0: it would have expired by now. */
+static uint64_t
+time_left(const struct undo_target *target, const struct kv_item *item, uint64_t time_ms)
+{
+    // Without a recorded deadline, the key counts as just renewed.
+    const uint64_t deadline_ms =
+        item->deadline_ms != 0 ? item->deadline_ms : time_ms + item->ttl_ms;
+    return deadline_ms > target->query->time_ms ? minus(deadline_ms, time_ms) : 0;
+}
+
+/* The same for a key that its holder has kept renewing since it was `old`. */
+static uint64_t time_left_renewed(struct undo_target *target,
+                                  struct cs_view key,
+                                  const struct kv_item *old)
+{
+    struct history_record last = {.time_ms = target->query->time_ms};
+    if (kv_get(target->kv, key, &last.old) != CS_OK) {
+        last = history_read_old(
+            &target->kv->history,
+            changed_keys_find_last(&target->changed, key, &target->work));
+    }
+    return last.old.ttl_ms > 0 && last.old.created_revision == old->created_revision
+               ? time_left(target, &last.old, last.time_ms)
+               : 0;
+}
+
 /* A key's first change in the span has its state before the span. */
 static bool next_in_history(struct undo_target *target,
                             struct key_cursor cursor,
@@ -26,13 +52,11 @@ static bool next_in_history(struct undo_target *target,
                                           .ttl_ms = old->ttl_ms,
                                           .owner = old->owner,
                                           .lease = old->lease}};
-    // Without a recorded deadline, the key counts as just renewed.
-    const uint64_t deadline_ms =
-        old->deadline_ms != 0 ? old->deadline_ms : record.time_ms + old->ttl_ms;
-    if (deadline_ms > target->query->time_ms) {
-        out_wanted->put.ttl_left_ms =
-            smaller(minus(deadline_ms, record.time_ms), old->ttl_ms);
+    uint64_t left_ms = time_left(target, old, record.time_ms);
+    if (left_ms == 0 && old->ttl_ms > 0) {
+        left_ms = time_left_renewed(target, record.item.key, old);
     }
+    out_wanted->put.ttl_left_ms = smaller(left_ms, old->ttl_ms);
     return true;
 }
 

@@ -41,7 +41,7 @@ done
 run rollback a/ --at '2020-01-01 10:40'
 follow
 like 'a lost time leads to the backup before it' 'using backups/consens-20200101T100000Z.* 40m00s further back' "$(head -1 err)"
-like '... whose file confirms' 'from backups/consens-20200101T100000Z.snapshot --as-of [0-9]+ --endpoints' "$(tail -1 err)"
+like '... whose file confirms' 'from backups/consens-20200101T100000Z.snapshot --revision 1 --as-of [0-9]+ --endpoints' "$(tail -1 err)"
 follow
 is '... and is written' "$good" "$(contents a/)"
 like 'export takes a time too' 'pool: 20' "$(c export --from backups --at '2020-01-01 11:00' 2>err)"

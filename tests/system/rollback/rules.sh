@@ -39,6 +39,8 @@ head -c 100 backup >short
 like 'a damaged backup is no empty state' 'exit 65' "$(said rollback a/ --from short --yes --force)"
 like 'two sources' 'exit 2' "$(said rollback a/ --from backup --revision 1 --yes)"
 like 'a future revision' 'future_revision.*exit 2' "$(said undo 999 --yes)"
+like 'a backup that has been replaced since the preview' 'has revision [0-9]+, not 99999.*exit 2' \
+    "$(said rollback a/ --from backup --revision 99999 --yes)"
 like 'a stale fencing token' 'nothing was written.exit 3' "$(said rollback a/ --from backup --yes --fence b=1)"
 is 'none of these has written' "$before" "$(now)"
 is 'a rollback' '1 created, 1 updated, 1 deleted, 0 skipped|exit 0' "$(printed rollback a/ --revision "$past" --yes)"
@@ -74,6 +76,9 @@ for token in root.token 'a token'; do
         is '... and keys have their TTLs and owners' '3600000 t/had' "$(c export t/ | jq -r '.ttl_ms, .owner | values' | xargs)"
     done
 done
+{ c put t/free 1 && c put far 1 && c put t/tied 1 --owner far && c clear t/f --partial && c del t/tied; } >out
+is 'an owner that the token may not write holds up no other key' 't/tied no_owner 1' \
+    "$(c undo "$(($(now) - 1))-$(now)" t/ --yes --json --token-file 'a token' 2>err | jq -r '.key, .reason | values' | xargs) $(c get t/free)"
 c put t/a 1 >out
 like 'a reader sees the difference' 'delete t/a.*exit 0' "$(said rollback t/ --revision "$past" --token-file reader)"
 like '... and cannot write it' 'nothing was written.exit 6' "$(said rollback t/ --revision "$past" --token-file reader --yes)"
