@@ -284,28 +284,41 @@ bool variables_check_filled(const struct settings_source *source,
     return true;
 }
 
+/* False: the variable is empty, or one that is set looks like a misspelling of it. */
+static bool check_meant(char *const *variables,
+                        const char *name,
+                        const char *otherwise,
+                        struct error *out_error)
+{
+    struct known known;
+    list_known(&known);
+    for (char *const *at = variables; *at != NULL; at++) {
+        const char *nearest = NULL;
+        char shown[TEXT_SHOWN_BYTES];
+        if (is_unknown(*at, &known, &nearest, shown) && nearest != NULL &&
+            strcmp(nearest, name + strlen(PREFIX)) == 0) {
+            return error_set(out_error,
+                             "%s is not a setting; did you mean %s? Unset it to %s",
+                             shown, name, otherwise);
+        }
+    }
+    return environment_check_filled(variables, name, otherwise, out_error);
+}
+
+bool variables_check_root(char *const *variables, struct error *out_error)
+{
+    return check_meant(variables, "CONSENS_TOKEN", "act as root", out_error) &&
+           environment_check_filled(variables, "CONSENS_USER", "act as root", out_error);
+}
+
 bool variables_check_default_node(char *const *variables, struct error *out_error)
 {
     static const char *const NAMING[] = {"CONSENS_ENDPOINTS", "CONSENS_CONFIG",
                                          "CONSENS_NODES", "CONSENS_HTTP",
                                          "CONSENS_CLIENT"};
-    struct known known;
-    list_known(&known);
     for (size_t i = 0; i < sizeof NAMING / sizeof NAMING[0]; i++) {
-        if (!environment_check_filled(variables, NAMING[i], "use the default node",
-                                      out_error)) {
+        if (!check_meant(variables, NAMING[i], "use the default node", out_error)) {
             return false;
-        }
-        for (char *const *at = variables; *at != NULL; at++) {
-            const char *nearest = NULL;
-            char shown[TEXT_SHOWN_BYTES];
-            if (is_unknown(*at, &known, &nearest, shown) && nearest != NULL &&
-                strcmp(nearest, NAMING[i] + strlen(PREFIX)) == 0) {
-                return error_set(out_error,
-                                 "%s is not a setting, and nothing else names a cluster; "
-                                 "did you mean %s? Otherwise pass --endpoints",
-                                 shown, NAMING[i]);
-            }
         }
     }
     for (char *const *at = variables; *at != NULL; at++) {

@@ -49,5 +49,7 @@ bool variables_check_filled(const struct settings_source *source,
  * another one, but is empty, misspelt or etcdctl's.
  */
 bool variables_check_default_node(char *const *variables, struct error *out_error);
+/* The same for a command that is about to act as root, and the variables that name a user. */
+bool variables_check_root(char *const *variables, struct error *out_error);
 
 #endif

@@ -11,7 +11,6 @@
 #include "cli/jobs/job.h"
 
 #include <stdlib.h>
-#include <termios.h>
 #include <unistd.h>
 
 enum {
@@ -108,7 +107,7 @@ static void start(struct env *env)
 }
 
 /* Returns true when the restart is due, or false when the program has ended. A program that was
- * told to stop is left to finish. */
+ * told to stop is left to finish, but a console may outlive Ctrl-C. */
 static bool wait_for_change(struct env *env)
 {
     uint64_t restart_ms = UINT64_MAX;
@@ -116,19 +115,22 @@ static bool wait_for_change(struct env *env)
     while (job_is_running(&env->job)) {
         bool is_outdated = view_compare(view_of_buffer(&env->wanted),
                                         view_of_buffer(&env->running)) != 0;
-        if (is_outdated && env->job.stop_signal != 0 && !has_warned) {
+        const bool is_stopping = env->job.stop_ends_ms == UINT64_MAX;
+        if (is_outdated && is_stopping && !has_warned) {
             has_warned = true;
             report_line("env",
                         "the variables have changed, but \"%s\" is not restarted, "
                         "because it was told to stop",
                         env->remote->child_argv[0]);
         }
-        if (!is_outdated || env->job.stop_signal != 0 || env->job.has_ended) {
+        if (!is_outdated || is_stopping || env->job.has_ended) {
             restart_ms = UINT64_MAX;
         } else if (restart_ms == UINT64_MAX) {
             restart_ms = clock_now_ms() + entropy_draw_u64() % (env->splay_ms + 1);
         }
+        restart_ms = larger(restart_ms, env->job.stop_ends_ms);
         if (clock_now_ms() >= restart_ms) {
+            env->job.stop_signal = 0;
             return true;
         }
         wait_and_step(env, restart_ms);
@@ -136,17 +138,10 @@ static bool wait_for_change(struct env *env)
     return false;
 }
 
-static bool is_in_foreground(void)
-{
-    return tcgetpgrp(STDIN_FILENO) == getpgrp();
-}
-
 /* Returns the exit code of the last program. */
 static int supervise(struct env *env)
 {
     struct child_job *job = &env->job;
-    struct termios terminal;
-    bool has_terminal = is_in_foreground() && tcgetattr(STDIN_FILENO, &terminal) == 0;
     start(env);
     while (wait_for_change(env)) {
         report_line("env", "the variables have changed; restarting \"%s\"",
@@ -156,10 +151,6 @@ static int supervise(struct env *env)
             wait_and_step(env, UINT64_MAX);
         }
         (void)job_wait(job, -1, 0, 0);
-        if (has_terminal &&
-            is_in_foreground()) { // the program may have turned the echo off
-            (void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
-        }
         if (job->stop_signal == 0 && !job->has_survivor) { // never two programs at once
             start(env);
         }

@@ -41,12 +41,16 @@ static bool is_same_name(const char *one, const char *other)
     return strncmp(one, other, bytes + 1) == 0;
 }
 
-static bool is_credential(const char *variable)
+/* NULL: the variable is omitted. An empty token keeps the child's commands from acting as root. */
+static char *hide_credential(char *variable)
 {
-    return is_same_name("CONSENS_TOKEN=", variable) ||
-           is_same_name("CONSENS_USER=", variable) ||
-           is_same_name("CONSENS_PASSWORD=", variable) ||
-           is_same_name("CONSENS_SECRET=", variable);
+    static char no_token[] = "CONSENS_TOKEN=";
+    if (is_same_name(no_token, variable) || is_same_name("CONSENS_USER=", variable)) {
+        return no_token;
+    }
+    const bool is_secret = is_same_name("CONSENS_PASSWORD=", variable) ||
+                           is_same_name("CONSENS_SECRET=", variable);
+    return is_secret ? NULL : variable;
 }
 
 /* Returns the environment with the child's variables added or replaced. The caller frees the array,
@@ -65,12 +69,13 @@ static char **environment_of(const struct child *child)
     char **all = alloc_zeroed(count + added + 1, sizeof *all);
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
-        bool is_replaced = child->hides_credentials && is_credential(environ[i]);
+        char *kept = child->hides_credentials ? hide_credential(environ[i]) : environ[i];
+        bool is_replaced = kept == NULL;
         for (size_t k = 0; k < added; k++) {
-            is_replaced = is_replaced || is_same_name(variables[k], environ[i]);
+            is_replaced = is_replaced || is_same_name(variables[k], kept);
         }
         if (!is_replaced) {
-            all[used++] = environ[i];
+            all[used++] = kept;
         }
     }
     if (added > 0) {

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "fs/files.h"
@@ -102,7 +103,12 @@ static void forward_signal(struct child_job *job, int number, bool is_from_termi
     }
     if (number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM) {
         job->is_interrupted = true;
-        job->stop_signal = number != SIGHUP ? number : job->stop_signal;
+    }
+    if (number == SIGINT || number == SIGQUIT || number == SIGTERM) {
+        job->stop_signal = number;
+        job->stop_ends_ms =
+            larger(job->stop_ends_ms,
+                   is_from_terminal ? clock_now_ms() + job->grace_ms : UINT64_MAX);
     }
 }
 
@@ -160,9 +166,16 @@ fork_subreaper(const struct child_job *job, const struct child *child, const int
     return pid;
 }
 
+static bool is_in_foreground(void)
+{
+    return tcgetpgrp(STDIN_FILENO) == getpgrp();
+}
+
 bool job_start(struct child_job *job, struct child *child)
 {
     int ends[2] = {-1, -1};
+    job->has_terminal =
+        is_in_foreground() && tcgetattr(STDIN_FILENO, &job->terminal) == 0;
     child->mask = &job->old_mask;
     bool is_open = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
     job->subreaper = is_open ? fork_subreaper(job, child, ends) : -1;
@@ -245,6 +258,11 @@ static void name_survivor(struct child_job *job, pid_t pid)
 static void forget_subreaper(struct child_job *job)
 {
     reclaim_terminal();
+    // A killed command may have left the echo off, and the shell sees only this process exit.
+    if ((job->killed_by != 0 || job->is_interrupted) && job->has_terminal &&
+        is_in_foreground()) {
+        (void)tcsetattr(STDIN_FILENO, TCSANOW, &job->terminal);
+    }
     children_disown();
     (void)close(job->socket);
     job->socket = -1;

@@ -18,18 +18,21 @@
 #include "cli/jobs/subreaper.h"
 
 #include <consens/client.h>
+#include <termios.h>
 
 enum { JOB_GRACE_MS = 5000 };
 
 struct child_job {
-    int signal;            // the last signal received, even between commands; 0: none
-    int stop_signal;       // the last SIGTERM, SIGINT or SIGQUIT among them
-    int code;              // exit code of the last command
-    int killed_by;         // the signal that ended it; 0: it exited
-    uint64_t grace_ms;     // JOB_GRACE_MS, unless the caller changes it
-    bool is_overdue;       // the command was terminated at its deadline
-    bool has_ended;        // the command has, although its descendants may still run
-    bool has_survivor;     // the last job has left one; `code` is then CLI_OS_ERROR
+    int signal;      // the last signal received, even between commands; 0: none
+    int stop_signal; // the last SIGTERM, SIGINT or SIGQUIT among them
+    uint64_t
+        stop_ends_ms;  // a command that outlives Ctrl-C until then has used it otherwise
+    int code;          // exit code of the last command
+    int killed_by;     // the signal that ended it; 0: it exited
+    uint64_t grace_ms; // JOB_GRACE_MS, unless the caller changes it
+    bool is_overdue;   // the command was terminated at its deadline
+    bool has_ended;    // the command has, although its descendants may still run
+    bool has_survivor; // the last job has left one; `code` is then CLI_OS_ERROR
     bool awaits_survivors; // set by the caller, as long as it holds a lock for the job
     sigset_t old_mask;     // the signal mask before job_open()
     // Private:
@@ -40,6 +43,8 @@ struct child_job {
     bool has_named_survivor;
     bool is_interrupted; // the command cannot end normally
     struct subreaper_request deadline;
+    bool has_terminal;
+    struct termios terminal; // its modes before the command
 };
 
 /* Until job_close(), signals are handled only in job_wait(), and SIGPIPE is ignored. All other

@@ -308,10 +308,7 @@ static bool find_credential(const struct sources *sources,
     }
     if (may_act_as_root(settings, sources->endpoints != NULL ? &target->endpoints.items[0]
                                                              : NULL)) {
-        return environment_check_filled(environ, "CONSENS_TOKEN", "act as root",
-                                        out_error) &&
-               environment_check_filled(environ, "CONSENS_USER", "act as root",
-                                        out_error) &&
+        return variables_check_root(environ, out_error) &&
                act_as_root(settings, &target->credential, out_error);
     }
     // Whoever writes https:// or names a CA expects encryption.

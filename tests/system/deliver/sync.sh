@@ -142,7 +142,15 @@ mv key.new key
 soon 'a new token is read from the file' has d/c 7
 end_job TERM
 token=$(cat key)
-with_token() { CONSENS_TOKEN=$token consens "$@" --config consens.cfg -- sh -c 'echo "${CONSENS_TOKEN-none}"'; }
+with_token() { CONSENS_TOKEN=$token consens "$@" --config consens.cfg -- sh -c 'echo "${CONSENS_TOKEN:-none}"'; }
 is 'neither a reload nor a program inherits the token' 'none none' "$(with_token sync app/ d1 --once) $(with_token env app/)"
+is '... nor becomes root instead' 6 \
+    "$(CONSENS_TOKEN=$token CONSENS_CONFIG=consens.cfg consens env app/ -- "$consens" whoami >/dev/null 2>&1; echo $?)"
+like 'a misspelt token is not root either' 'CONSENS_TOKN is not a setting.*did you mean CONSENS_TOKEN' \
+    "$(CONSENS_TOKN=$token consens whoami --config consens.cfg 2>&1 | grep -v '^root')"
+is '... in any spelling' '6 6' "$(for name in CONSENS_TOKN CONSENS_TOKEN_FILE; do
+    env "$name=key" "$consens" whoami --config consens.cfg >/dev/null 2>&1
+    echo $?
+done | xargs)"
 is '... unless it is to' "$token $token" \
     "$(with_token sync app/ d2 --once --keep-credentials) $(with_token env app/ --keep-credentials)"
