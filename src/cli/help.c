@@ -28,7 +28,7 @@ void cli_print_help(const struct cli_command *command)
     if (command->operation == OP_GET) {
         text_append(&out,
                     "A terminal gets control characters as \\xNN, and a final newline.\n"
-                    "With --json, revision is the key's, which --if-revision takes, and\n"
+                    "With --json, revision is the key's, as conditions take it, and\n"
                     "store_revision is that of the whole store.\n");
     }
     if ((remote_takes_of(command) & TAKES_VALUE) != 0) {

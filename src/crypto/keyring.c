@@ -1,4 +1,4 @@
-#define _XOPEN_SOURCE 700 // NOLINT(bugprone-reserved-identifier): realpath
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
 #include "crypto/keyring.h"
 
 #include "base/alloc.h"

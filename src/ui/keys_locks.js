@@ -85,7 +85,8 @@ export function describeLock(item, queue) {
   const [, host, process] = COMMAND_HOLDER.exec(holder) ?? [];
   if (process) {
     const headline = ['Lock held by ', h('strong', {}, visible(host)), `, process ${process}.`];
-    return lockNotice(headline, `It was taken with consens lock, which first waits for earlier clients of etcd's API. Its ${token}`);
+    const origin = "It was taken with consens lock, which first waits for earlier clients of etcd's API.";
+    return lockNotice(headline, `${origin} Its ${token}`);
   }
   if (!LOCK_NAME.test(display(item.key))) return null;
   const headline = ['Lock held by ', h('strong', {}, visible(holder)), '.'];

@@ -120,8 +120,9 @@ static void explain_groups(const struct history_walk *walk)
 {
     const size_t count = smaller(walk->write_count, walk->limit);
     if (count > 0 && walk->writes[0].revision > walk->oldest) {
-        log_message("consens history: to preview an undo of the latest write alone:");
-        hints_print(walk->remote, (struct hint){.undone = walk->writes[0].revision});
+        hints_explain_undo(walk->remote, walk->canvass.client,
+                           "to preview an undo of the latest write alone:",
+                           (struct hint){.undone = walk->writes[0].revision});
     }
     for (size_t i = 0, shown = 0; i < count && shown < GROUPS_SHOWN; i++) {
         const struct prefix_write *write = &walk->writes[i];

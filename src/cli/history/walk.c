@@ -60,8 +60,10 @@ static uint32_t probe_operation(const struct history_walk *walk)
     return walk->remote->is_prefix ? OP_LIST : OP_HEAD;
 }
 
+/* Each node has a history of its own, so the client then keeps to the nodes that it knows. */
 static uint64_t find_oldest(const struct history_walk *walk)
 {
+    consens_client_set_discovery(walk->canvass.client, false);
     consens_future_t *future = walk_read_key(walk, probe_operation(walk), 1);
     const uint64_t oldest = larger(consens_future_get(future)->oldest_revision, 1);
     consens_future_destroy(&future);

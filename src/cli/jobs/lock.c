@@ -522,6 +522,8 @@ static int run(struct lock *lock, uint64_t end_ms)
 
 /* ---- arguments --------------------------------------------------------------------- */
 
+enum { NAME_BYTES_MAX = LIMIT_KEY_BYTES - (sizeof "/" LOCK_MARKER - 1) };
+
 const struct cli_option cli_lock_options[] = {
     {"ttl", "TIME", CLI_FIELD(struct remote, values[OPTION_TTL]),
      "TTL of the lock's lease: how long others wait if this\n"
@@ -541,6 +543,11 @@ int cli_run_lock(struct remote *remote)
     if (!remote_check_lock_arguments(remote) ||
         !remote_read_number(remote, OPTION_TTL, ttl, &lock.ttl_ms) ||
         !remote_read_number(remote, OPTION_WAIT, wait, &wait_ms)) {
+        return CLI_USAGE;
+    }
+    if (strlen(remote->arguments.values[0]) > NAME_BYTES_MAX) {
+        log_message("consens lock: the name is too long: it has at most %d bytes",
+                    (int)NAME_BYTES_MAX);
         return CLI_USAGE;
     }
     name_holder(&lock);

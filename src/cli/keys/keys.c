@@ -35,7 +35,9 @@ read_file(const struct remote *remote, const char *path, struct cs_buffer *out)
                     files_strerror(error).text);
         return false;
     }
-    if (out->bytes == 0 && !remote->allows_empty) {
+    const bool is_blank =
+        out->bytes == 1 && out->data[0] == '\n'; // as from echo "$UNSET"
+    if ((out->bytes == 0 || (is_stdin && is_blank)) && !remote->allows_empty) {
         log_message("consens %s: %s is empty, so nothing was written; to store an empty "
                     "value, use --text '' or add --allow-empty",
                     remote->command, name);

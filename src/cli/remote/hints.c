@@ -210,23 +210,20 @@ preview_undo(consens_client_t *client, const struct remote *remote, uint64_t rev
 }
 
 /*
- * The deleted keys may have owned others outside the prefix. So the command names no prefix, unless
- * the caller may not read all keys.
+ * Deleted keys may have owned others outside the prefix. So the command names no prefix, unless the
+ * caller may not read all keys.
  */
-void hints_explain_clear(const struct remote *remote,
-                         consens_client_t *client,
-                         const struct consens_answer *cleared)
+void hints_explain_undo(const struct remote *remote,
+                        consens_client_t *client,
+                        const char *purpose,
+                        struct hint hint)
 {
-    if (!terminal_is(stderr)) {
-        return;
-    }
     const struct remote everywhere = {.flags[OPTION_ALL] = true};
-    enum consens_code code = preview_undo(client, &everywhere, cleared->revision);
+    enum consens_code code = preview_undo(client, &everywhere, hint.undone);
     const bool is_confined = code == CONSENS_FORBIDDEN;
-    code = is_confined ? preview_undo(client, remote, cleared->revision) : code;
+    code = is_confined ? preview_undo(client, remote, hint.undone) : code;
     if (code != CONSENS_CHANGES_LOST) { // as after --force
-        log_message("consens clear: to undo this:");
-        hints_print(is_confined ? remote : &everywhere,
-                    (struct hint){.undone = cleared->revision, .is_confirmed = true});
+        log_message("consens %s: %s", remote->command, purpose);
+        hints_print(is_confined ? remote : &everywhere, hint);
     }
 }

@@ -52,9 +52,10 @@ struct hint {             // 0 and NULL: the command has no such part
 void hints_print(const struct remote *remote, struct hint hint);
 /* For a time that the history has lost: a sentence, and `rollback --from DIRECTORY --at TIME`. */
 void hints_explain_backups(const struct remote *remote, uint64_t time_s);
-/* Tells a terminal how a successful `clear` can be undone. */
-void hints_explain_clear(const struct remote *remote,
-                         consens_client_t *client,
-                         const struct consens_answer *cleared);
+/* Prints `purpose` and the command that undoes all of hint.undone, if the history has that. */
+void hints_explain_undo(const struct remote *remote,
+                        consens_client_t *client,
+                        const char *purpose,
+                        struct hint hint);
 
 #endif

@@ -9,6 +9,7 @@
 #include "cli/remote/hints.h"
 #include "cli/remote/items.h"
 #include "cli/remote/sources.h"
+#include "cli/terminal/terminal.h"
 #include "client/request.h"
 #include "wire/in_json.h"
 
@@ -303,8 +304,8 @@ static int check_whole(const struct remote *remote, const struct consens_answer 
     if (is_dropped) {
         log_message(
             "consens %s: the write was applied as revision %llu, but the output is "
-            "incomplete: a repeated request gets no result above 1 KiB. Read the "
-            "previous values with --revision %llu",
+            "incomplete: a repeated request gets no result above 1 KiB, and none after an "
+            "erase. Read the previous values with --revision %llu",
             remote->command, (unsigned long long)answer->revision,
             (unsigned long long)minus(answer->revision, 1));
     }
@@ -332,8 +333,10 @@ int remote_run(const struct remote *remote,
         code = console_flush(check_whole(remote, answer));
     }
     if (remote->operation == OP_CLEAR && answer->applied == CONSENS_APPLIED_YES &&
-        !has_cleared_nothing(remote, answer)) {
-        hints_explain_clear(remote, client, answer);
+        !has_cleared_nothing(remote, answer) && terminal_is(stderr)) {
+        hints_explain_undo(
+            remote, client, "to undo this:",
+            (struct hint){.undone = answer->revision, .is_confirmed = true});
     }
     consens_client_destroy(&client);
     consens_future_destroy(&future);

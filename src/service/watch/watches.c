@@ -144,8 +144,8 @@ static bool has_met_large_revision(const struct watches *watches,
                watcher->sent_revision + FEW_REVISIONS;
 }
 
-/* False: the client reads too slowly. */
-static bool send_events(struct watches *watches, struct watcher *watcher)
+/* Moves a watcher whose place has been overwritten. True: its turn is over. */
+static bool regain_place(struct watches *watches, struct watcher *watcher)
 {
     const struct history *history = watches_history(watches);
     if (watcher->position != 0 && watcher->position < history->first &&
@@ -160,6 +160,15 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
         } else {
             catch_up(watches, watcher, watcher->position);
         }
+        return true;
+    }
+    return false;
+}
+
+/* False: the client reads too slowly. */
+static bool send_events(struct watches *watches, struct watcher *watcher)
+{
+    if (regain_place(watches, watcher)) {
         return true;
     }
     while (watcher->position != 0 && watches->work > 0) {
