@@ -326,7 +326,8 @@ class Cluster:
             lines += [f"        {name}", f'            http = "{address}:{HTTP_PORT}"',
                       f'            peer = "tcp://{address}:{PEER_PORT}"']
         lines += ["server", f'    data = "{self.directory}/data"', "    http",
-                  "        threads = 32", "    log", "        segment = 40M"]
+                  "        threads = 32", "    log", "        segment = 40M",
+                  "    limits", "        history = 16M"]  # else it grows with the machine's memory
         with open(path, "w", encoding="ascii") as file:
             file.write("\n".join(lines) + "\n")
 

@@ -35,7 +35,7 @@ until_true 30 succeeds ctl put private value
 check_rights etcd
 succeeds ctl "${root[@]}" snapshot save etcd.db
 kill "${pids[0]}" && wait "${pids[0]}"
-launch 0 data "$consens" etcd
+CONSENS_MAX_LEVEL=6 launch 0 data "$consens" etcd
 check_rights 'after a swap'
 curl -sf "${root[@]}" "$(url 0)/-/snapshot" -o native
 "$earlier" snapshot verify native >/dev/null

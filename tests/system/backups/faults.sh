@@ -82,7 +82,7 @@ for program in "$now" "$earlier"; do
     release=$([ "$program" = "$now" ] && echo "this release" || echo d24b885)
     begin "$program" 0 apart.cfg
     until_true 20 answers 0
-    rm -f newest
+    rm -f newest local
     save newest --config c.cfg >out
     is "a node of $release that is cut off is passed over" "0 5" "$? $(revision_in newest)"
     save newest --timeout 1s --endpoints "$(endpoint 0)"

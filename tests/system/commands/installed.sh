@@ -54,7 +54,7 @@ for words in "status --config $file" "ca --config $file" "token root --config $f
     'snapshot verify saved' 'ls --token-file secret' 'ls --config secret' 'export --from saved' \
     "export --from backups --config $file --token-file public"; do
     # shellcheck disable=SC2086 # several words
-    as_nobody $words &>out
+    as_nobody $words 2>&1 | cat >out
     is "$words advises sudo, and not chown" sudo "$(grep -oE 'sudo|chown' out)"
 done
 

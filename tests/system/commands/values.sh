@@ -42,6 +42,7 @@ stores() { # NAME VALUE COMMAND...
 stores '--file stores a file' secret put v/k --file ann
 stores '--text stores its word' @ann put v/k --text @ann
 stores '... also an empty one' '' put v/k --text ''
+is 'the echo of an unset variable is empty too' 2 "$(echo | "$consens" put v/k - 2>/dev/null; echo $?)"
 stores '--allow-empty accepts an empty stdin' '' put v/k - --allow-empty <empty
 EDITOR='cp empty' stores '... and an emptied text' '' edit v/k --allow-empty
 

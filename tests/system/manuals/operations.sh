@@ -448,5 +448,5 @@ is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|r
     grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
     grep -vxE 'consens (sync|env|etcd|watch)' | # the folders deliver, start and watches run these
     grep -vxE 'consens dev( 3)?' | # commands/dev_refusals.sh runs it
-    grep -vx 'consens clear' | # rollback/rules.sh runs it
+    grep -vxE 'consens (clear|undo 5208-5230)' | # rollback/rules.sh runs these
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these

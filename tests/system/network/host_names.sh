@@ -11,7 +11,7 @@ echo 127.0.0.1 localhost kv.test kv.test. other.test >hosts
 ip link set lo up && mount --bind hosts /etc/hosts || exit 1
 openssl req -x509 -newkey ed25519 -nodes -subj /CN=kv.test -addext subjectAltName=DNS:kv.test -keyout kv.pem.key -out kv.pem 2>/dev/null
 "$consens" init 127.0.0.1:4000 &>/dev/null
-spawn_node 0 env PORT=3000 CONSENS_CLIENT_ADVERTISE=tcp://127.0.0.1:23000 "$consens" server --etcd 127.0.0.1:2379
+spawn_node 0 env CONSENS_HTTP_NAMES=kv.test PORT=3000 CONSENS_CLIENT_ADVERTISE=tcp://127.0.0.1:23000 "$consens" server --etcd 127.0.0.1:2379
 spawn_node 1 env CONSENS_CLIENT_ADVERTISE=tcp://127.0.0.1:24000 "$consens" server --config consens.cfg --node n1
 cat >haproxy.cfg <<END
 defaults
@@ -63,7 +63,7 @@ done
 
 # The nodes' settings and certificates lack this name.
 works "$consens" get key --endpoints http://other.test:3000
-works "$consens" top --endpoints http://other.test:2379
+like 'a plain port names the setting that it lacks' CONSENS_HTTP_NAMES "$("$consens" top --endpoints http://other.test:2379 2>&1)"
 works "$consens" put key value --endpoints https://other.test:4000 --secret secret
 
 is_loaded() { # PROTOCOL, URL, OPTION...

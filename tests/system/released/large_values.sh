@@ -7,7 +7,7 @@
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
 earlier=$("$here/../released/build.sh" f92b13d) || exit 1
-export CONSENS_REALM=blue
+export CONSENS_REALM=blue CONSENS_MAX_LEVEL=6
 secure_cluster 3
 is 'three nodes are ready' 0 $?
 leads() { as_root -f -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))" >/dev/null; }

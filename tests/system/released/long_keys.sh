@@ -70,7 +70,7 @@ cli 0 put owned 1 --owner "$key" >/dev/null
 helpers+=($!)
 until_true 30 grep -q "$key" "$work/watched"
 is 'watch' 0 $?
-cli 0 lock "$(times é 4096)" -- "$consens" put fenced 1 --endpoints "$(at 2)" >/dev/null
+cli 0 lock "$(times é 4089)" -- "$consens" put fenced 1 --endpoints "$(at 2)" >/dev/null
 is 'lock, and a write behind its fence' 0 $?
 
 # Compiled programs

@@ -29,7 +29,8 @@ until_true 30 all_ready
 is "three nodes of d24b885 are ready" 0 $?
 at() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
 seq -f '{"key":"many/%04g","value":"1"}' 1001 | "$consens" import --endpoints "$(at 0)" >/dev/null
-is "this release exports several pages from them" 1001 "$("$consens" export many/ --endpoints "$(at 0)" | wc -l)"
+is "this release exports nothing from them, since they cannot keep to one revision" 0 \
+    "$("$consens" export many/ --endpoints "$(at 0)" 2>/dev/null | wc -l)"
 /usr/bin/python3 "$here/load.py" write "$work/acked" 120 2 "${ports[@]}" &
 writing=$!
 helpers+=("$writing")
@@ -56,8 +57,8 @@ for i in 0 1 2; do
     is "node $i is ready with this release" 0 $?
     if [ $i -lt 2 ]; then
         is "the cluster stays at level 1" '7 1' "$(field $i level) $(field $i cluster_level)"
-        is "an earlier node serves the next page of this one" /many/0002 \
-            "$(insist "$(url 2)$(curl -sS -o /dev/null -w '%header{link}' "$(url $i)/many/?limit=1" | sed 's/<\(.*\)>.*/\1/')")"
+        is "an earlier node refuses the next page of this one, which names a revision" 400 \
+            "$(code "$(url 2)$(curl -sS -o /dev/null -w '%header{link}' "$(url $i)/many/?limit=1" | sed 's/<\(.*\)>.*/\1/')")"
         like "and two adds are refused as before" written_twice "$(add_twice $i "mixed-$i")"
         is "as is a change of members" 503 "$(code -XDELETE "$(url $i)/-/members/$(field 2 node)")"
         catch_up $i 2 "$((i + 1)) upgraded, this release leads"

@@ -4,6 +4,7 @@
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/lib.sh"
 released=$("$here/../released/build.sh" bb73c27) || exit 1
+export CONSENS_MAX_LEVEL=6 # the last that 0.6.0 reads
 
 save() { # PROGRAM, node index, NAME [OPTION...]
     "$1" recover "$3.snapshot" --config c.cfg --data d --node "n$2" "${@:4}" >"$3.txt"

@@ -63,6 +63,7 @@ out=$(recover other copy 2>&1)
 is "a damaged log is refused" 65 $?
 like "and the damage is named" 'log-0000000001 is damaged at offset [0-9]+.*--partial' "$out"
 like "the older file stays" "^revision: $acknowledged\$" "$("$consens" snapshot verify other)"
+rm other
 out=$(recover other copy --partial --json)
 is "--partial ends before the damage" "$((acknowledged - 2)) true" \
     "$(value_of revision <<<"$out") $(value_of partial <<<"$out")"

@@ -5,6 +5,7 @@ released=$(realpath "$("$(dirname "$0")/../../released/build.sh" f92b13d)") || e
 # shellcheck source=tests/system/times/lib.sh
 . "$(dirname "$0")/lib.sh"
 pass_seconds() { until_true 10 has_come $(($(now_ms) / 1000 + $1)); }
+export CONSENS_MAX_LEVEL=6 # the last that 0.7.0 reads
 start_cluster 3
 put_until 0 app/color blue >out
 blue=$(mark 0 1 2)

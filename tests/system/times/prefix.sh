@@ -32,7 +32,7 @@ is '... only if there are more' "$all" "$(writes app/ --limit 4; cat err)"
 is 'the empty prefix has all keys' '5 4 3 2 1' "$(on 0 history --prefix '' | cut -f1 | xargs)"
 is 'JSON has the time of the key' "$(on 0 history app/a --limit 1 --json | jq -c '. + {count: 4, keys: ["app/a", "app/b", "app/c"]}')" \
     "$(on 0 history --prefix app/ --json | sed -n 2p)"
-like 'a terminal gets previews' '^undo 5 app/\|.*rollback app/ --revision 3$' "$(commands app/ --since "$since")"
+like 'a terminal gets previews' '^undo 5\|.*rollback app/ --revision 3$' "$(commands app/ --since "$since")"
 like '... also if the list is cut' 'rollback app/ --revision 3$' "$(commands app/ --since "$since" --limit 1)"
 like 'the printed undo only previews' '^0: .*1 to delete.*Nothing is written' "$(eval "outcome on 0 $(commands app/ | cut -d'|' -f1)")"
 like 'the future is refused' '^2: .*future' "$(outcome on 0 history --prefix app/ --since '2999-01-01 00:00')"
@@ -61,4 +61,4 @@ like '... with a warning and the command for a backup' \
 like '... which a key gets too' '^0: .* rollback apt --partial --from /var/backups/consens --at 2' "$(outcome on 0 history apt)"
 import new/a && import new/b
 like 'the last command for recent writes needs no backup' 'rollback new/ --revision [0-9]+$' "$(commands new/)"
-like '... nor does a list that is cut' '^undo [0-9]+ new/(\|rollback new/ --revision [0-9]+)?$' "$(commands new/ --limit 1)"
+like '... nor does a list that is cut' '^undo [0-9]+(\|rollback new/ --revision [0-9]+)?$' "$(commands new/ --limit 1)"
