@@ -409,7 +409,7 @@ static bool check_arguments(enum subcommand subcommand,
         if (strlen(arguments->values[i]) > LIMIT_USER_NAME_BYTES &&
             text_begins(arguments->values[i], TOKEN_PREFIX)) {
             log_message("consens %s: an argument is a token; pass its name, which "
-                        "consens whoami shows with that token in CONSENS_TOKEN",
+                        "\"consens whoami\" shows if it is in CONSENS_TOKEN",
                         command);
             return false;
         }
