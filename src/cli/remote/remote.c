@@ -304,8 +304,8 @@ static int check_whole(const struct remote *remote, const struct consens_answer 
     if (is_dropped) {
         log_message(
             "consens %s: the write was applied as revision %llu, but the output is "
-            "incomplete: a repeated request gets no result above 1 KiB, and none after an "
-            "erase. Read the previous values with --revision %llu",
+            "incomplete: a repeated request gets no result above 1 KiB, and none after "
+            "an erase. Read the previous values with --revision %llu",
             remote->command, (unsigned long long)answer->revision,
             (unsigned long long)minus(answer->revision, 1));
     }
