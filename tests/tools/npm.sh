@@ -10,9 +10,9 @@ cmp -s "$folder/package-lock.json" "$target/installed" && exit
 cp "$folder"/{package.json,package-lock.json} "$target"
 cd "$target"
 rm -f installed
-if ! timeout 600 npm ci --ignore-scripts --no-audit --no-fund >npm.log 2>&1; then
+if ! timeout 600 npm ci --engine-strict --ignore-scripts --no-audit --no-fund >npm.log 2>&1; then
     tail -n 5 npm.log >&2
-    echo "npm could not install the packages of $folder. It needs Node and access to its registry." >&2
+    echo "npm could not install the packages of $folder. It needs Node.js 26 and access to its registry." >&2
     exit 1
 fi
 cp package-lock.json installed

@@ -7,7 +7,7 @@ bin=${UI_MODULES:-build/ui}/node_modules/.bin
 files=("${@:2}")
 
 case ${1:-} in
-tsc) exec "$bin/tsc" --project tests/ui/tsconfig.json ;;
+tsc) exec "$bin/../typescript-7/bin/tsc" --project tests/ui/tsconfig.json ;;
 eslint)
     [ ${#files[@]} -gt 0 ] || files=(src/ui tests/ui config/examples/javascript)
     exec "$bin/eslint" --config tests/ui/eslint.config.mjs --max-warnings 0 "${files[@]}"

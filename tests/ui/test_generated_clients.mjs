@@ -27,8 +27,8 @@ test('generated clients put, get, list and lock with their defaults', async (rig
         tool('openapi-typescript', 'openapi.json', '--output', 'schema.d.ts'),
         tool('openapi', '--input', 'openapi.json', '--output', 'codegen'),
     ]);
-    await tool('tsc', '--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'node16',
-        '--lib', 'es2022,dom', '--types', 'openapi-fetch', 'main.ts');
+    await run(path.join(modules, 'typescript-7/bin/tsc'), '--strict', '--skipLibCheck', '--target', 'es2022',
+        '--module', 'node16', '--lib', 'es2022,dom', '--types', 'openapi-fetch', 'main.ts');
     const token = await cluster.addToken('app', '--write', '', '--all');
     assert.equal((await run('main.js', node.url, token)).stdout, 'done\n');
 });
