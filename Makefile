@@ -2,7 +2,7 @@
 # Sources are found by wildcard, so a new file needs no edit here.
 #
 #   make VARIANT=debug|release|asan|tsan|cov|fuzz   objects under build/VARIANT/
-#   make CC=clang                                   objects under build/clang-VARIANT/
+#   make CC=clang-22                                objects under build/clang-VARIANT/
 #   make CPPFLAGS=... CFLAGS=... LDFLAGS=...        added to the project's flags
 #   make LTO=0                                      links faster; the program is a little slower
 #   make JOBS=1                                     one compiler at a time, not one for each core
@@ -102,7 +102,7 @@ ifeq ($(filter $(VARIANT),$(VARIANTS)),)
 $(error VARIANT=$(VARIANT): known are $(VARIANTS))
 endif
 ifeq ($(VARIANT)$(IS_CLANG),fuzz)
-$(error VARIANT=fuzz is for libFuzzer: CC=clang)
+$(error VARIANT=fuzz is for libFuzzer: CC=clang-22)
 endif
 
 B := build/$(if $(IS_CLANG),clang-)$(VARIANT)
@@ -145,7 +145,7 @@ VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
 VARIANT_tsan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_cov     := -O0 -g -Wno-format-truncation
 
-BASE_FLAGS := -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I$(GENERATED) -fno-common -pthread \
+BASE_FLAGS := -std=c23 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I$(GENERATED) -fno-common -pthread \
     $(WARNINGS) $(if $(WERROR),-Werror) $(VARIANT_$(VARIANT)) $(SANITIZE_$(VARIANT))
 # Distributions put -flto into CFLAGS, but `ld -r` and objcopy need plain objects. The program has its own LTO, below.
 COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CPPFLAGS) $(CFLAGS)$(if $(filter -flto%,$(CFLAGS)), -fno-lto)

@@ -5,6 +5,7 @@
 #   docker build -f config/Dockerfile --target static --output build/dist .
 
 FROM debian:13 AS sources
+ENV OLDEST_GCC=14
 WORKDIR /consens
 COPY config/deps.sh config/deps.sh
 COPY config/scripts/deps config/scripts/deps

@@ -9,7 +9,6 @@
 #include "client/credential.h"
 
 #include <openssl/types.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum plan_protocol {

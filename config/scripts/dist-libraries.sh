@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# dist-libraries.sh ARCH TRIPLET DEBIAN: puts the static libraries for dist.sh into build/static/ARCH/root. They come from the
+# dist-libraries.sh ARCH TRIPLET: puts the static libraries for dist.sh into build/static/ARCH/root. They come from the
 # Debian mirrors that apt uses here, and are fetched again when Debian updates one. Nothing is installed.
 set -euo pipefail
-arch=$1 triplet=$2 debian=$3
+arch=$1 triplet=$2
 binaries=(libc6-dev linux-libc-dev libssl-dev libsodium-dev libnghttp2-dev libprotobuf-c-dev libjansson-dev libyaml-dev
-    libcrypt-dev libxxhash-dev libbsd-dev libzmq3-dev libczmq-dev libcivetweb-dev)
-if [ "$debian" = 12 ]; then binaries+=(libmsgpack-dev); else binaries+=(libmsgpack-c-dev zlib1g-dev libzstd-dev); fi
+    libcrypt-dev libxxhash-dev libbsd-dev libzmq3-dev libczmq-dev libcivetweb-dev libmsgpack-c-dev zlib1g-dev libzstd-dev)
 # Debian's libzmq.a needs GSSAPI, and its libczmq.a libsystemd, which have no static library. civetweb has none either,
 # and libxxhash.a lacks the code for AVX2.
 sources=(zeromq3 czmq civetweb xxhash)
@@ -51,7 +50,7 @@ printf '#define %s 1\n' HAVE_{ACCEPT4,CLOCK_GETTIME,FORK,IF_NAMETOINDEX,MKDTEMP,
     ZMQ_HAVE_{LINUX,CURVE,IPC,UIO,IFADDRS,GETRANDOM,NOEXCEPT,ATOMIC_INTRINSICS,EVENTFD,{EVENTFD,O,SOCK}_CLOEXEC} \
     ZMQ_HAVE_{SO_{BINDTODEVICE,KEEPALIVE,PEERCRED,PRIORITY},TCP_KEEP{CNT,IDLE,INTVL},PTHREAD_{SETNAME_2,SET_AFFINITY}} \
     ZMQ_USE_{LIBSODIUM,CV_IMPL_STL11} ZMQ_IOTHREAD_POLLER_USE_EPOLL{,_CLOEXEC} ZMQ_POLL_BASED_ON_POLL >zeromq3/src/platform.hpp
-[ "$debian" = 12 ] || echo '#define ZMQ_HAVE_STRLCPY 1' >>zeromq3/src/platform.hpp # glibc 2.38 added it
+echo '#define ZMQ_HAVE_STRLCPY 1' >>zeromq3/src/platform.hpp # glibc 2.38 added it
 # As one unit, it compiles several times faster. The files for WebSocket are left out.
 printf '#include "%s"\n' zeromq3/src/*.cpp | grep -v /ws >zmq.cpp
 library zmq -std=gnu++11 -DZMQ_CACHELINE_SIZE=64 zmq.cpp

@@ -4,7 +4,7 @@
 # paths are relative, and the caller's flags, clock, user and locale are ignored.
 set -euo pipefail
 version=$1
-export LC_ALL=C
+export LC_ALL=C OLDEST_GCC=14
 unset MAKEFLAGS MAKELEVEL MFLAGS VARIANT LIBDIR AR LD OBJCOPY GZIP TAR_OPTIONS CPATH LIBRARY_PATH
 umask 022
 
@@ -41,14 +41,13 @@ give_up() { # WHY
     exit 1
 }
 
-debian=$(command -v apt-get >/dev/null && grep -soE '^1[23]\b' /etc/debian_version) ||
-    give_up 'make dist takes its libraries from Debian 12 or 13 with apt-get, and this is another system.'
+debian=$(command -v apt-get >/dev/null && grep -soE '^13\b' /etc/debian_version) ||
+    give_up 'make dist takes its compiler and libraries from Debian 13 with apt-get, and this is another system.'
 for arch in "${@:2}"; do
     [[ $arch =~ ^(amd64|arm64)$ ]] || { echo "ARCHES=$arch: known are amd64 and arm64" >&2 && exit 2; }
 done
 config/deps.sh dist "${@:2}"
-indirect='-lzmq -lsodium -lstdc++'
-[ "$debian" = 12 ] || indirect+=' -lz -lzstd' # for OpenSSL
+indirect='-lzmq -lsodium -lstdc++ -lz -lzstd'
 
 archives=()
 for arch in "${@:2}"; do
@@ -59,7 +58,7 @@ for arch in "${@:2}"; do
     triplet=$machine-linux-gnu base=build/static/$arch name=consens-$version-linux-$arch
     root=$base/root tree=$base/$name emulator=qemu-$machine
     [ "$machine" != "$(uname -m)" ] || emulator=
-    config/scripts/dist-libraries.sh "$arch" "$triplet" "$debian" ||
+    config/scripts/dist-libraries.sh "$arch" "$triplet" ||
         give_up "make dist could not fetch or build the static libraries (see above). It needs a mirror of Debian."
 
     # make does not see that a library has changed. -B and -L override the cross compiler's own glibc, which gets no

@@ -39,7 +39,6 @@
 
 #include <consens/paxos_message.h>
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

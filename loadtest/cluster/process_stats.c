@@ -1,6 +1,5 @@
 #include "loadtest/cluster/process_stats.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,6 @@
 #ifndef CONSENS_LOADTEST_CLUSTER_RELAY_H
 #define CONSENS_LOADTEST_CLUSTER_RELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct relay;

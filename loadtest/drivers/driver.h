@@ -16,7 +16,6 @@
 #include "base/status.h"
 #include "config/address.h"
 #include "loadtest/plan.h"
-#include <stdbool.h>
 
 #define DRIVER_NO_VALUE UINT64_MAX // a value that this program did not write
 

@@ -22,7 +22,7 @@
 
 enum { RECONNECT_MS = 50 };
 
-_Static_assert(2 * PLAN_SOCKETS_MAX + 1 <= POLL_SET_MAX, "sockets, monitors, a timer");
+static_assert(2 * PLAN_SOCKETS_MAX + 1 <= POLL_SET_MAX, "sockets, monitors, a timer");
 
 struct connection {
     struct polled_socket socket;

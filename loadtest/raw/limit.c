@@ -36,7 +36,7 @@ struct node {
     pid_t pid;
 };
 
-static _Alignas(BLOCK_BYTES) char blocks[LOG_BLOCKS * BLOCK_BYTES];
+static alignas(BLOCK_BYTES) char blocks[LOG_BLOCKS * BLOCK_BYTES];
 
 static void send_number(int socket, uint64_t number)
 {

@@ -11,7 +11,6 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,19 +51,14 @@ static inline void program_stop_after(int seconds)
 }
 
 /* Prints "message: reason" and exits with code 1. */
-static inline void program_fail(const char *message, const char *reason)
-    __attribute__((noreturn));
-
-static inline void program_fail(const char *message, const char *reason)
+[[noreturn]] static inline void program_fail(const char *message, const char *reason)
 {
     (void)fprintf(stderr, "%s: %s\n", message, reason);
     _exit(1);
 }
 
 /* Like program_fail(), with errno as the reason. */
-static inline void program_fail_errno(const char *message) __attribute__((noreturn));
-
-static inline void program_fail_errno(const char *message)
+[[noreturn]] static inline void program_fail_errno(const char *message)
 {
     perror(message);
     _exit(1);

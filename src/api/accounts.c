@@ -2,11 +2,11 @@
 
 #include "base/limits.h"
 
-_Static_assert(LIMIT_ACCOUNT_NAME_BYTES == 256 && LIMIT_ACCOUNTS == 16384 &&
-                   LIMIT_ROLES == 16384 && LIMIT_ACCOUNTS_BYTES == 4 * 1024 * 1024 &&
-                   LIMIT_ACCOUNT_ROLES == 128 && LIMIT_ROLE_PERMISSIONS == 4096 &&
-                   LIMIT_ROLE_BYTES == 1024 * 1024,
-               "in the texts");
+static_assert(LIMIT_ACCOUNT_NAME_BYTES == 256 && LIMIT_ACCOUNTS == 16384 &&
+                  LIMIT_ROLES == 16384 && LIMIT_ACCOUNTS_BYTES == 4 * 1024 * 1024 &&
+                  LIMIT_ACCOUNT_ROLES == 128 && LIMIT_ROLE_PERMISSIONS == 4096 &&
+                  LIMIT_ROLE_BYTES == 1024 * 1024,
+              "in the texts");
 
 const char *auth_verdict_text(enum auth_verdict verdict)
 {

@@ -10,7 +10,6 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum op_kind {

@@ -231,7 +231,7 @@ bool option_get(enum option_id id,
 
 uint64_t option_mask(const struct request *request)
 {
-    _Static_assert(OPTION_COUNT <= 64, "one bit each");
+    static_assert(OPTION_COUNT <= 64, "one bit each");
     uint64_t mask = 0;
 #pragma GCC unroll 64
     for (enum option_id id = 0; id < OPTION_COUNT; id++) {

@@ -16,8 +16,6 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
-#include <stdbool.h>
-
 enum { ETCD_TIMEOUT_MS = 7000 }; // etcd's timeout of a request
 
 enum {

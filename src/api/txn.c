@@ -78,8 +78,8 @@ struct cs_view txn_branch_name(uint32_t branch)
 {
     static const char ELSES[] = "else.else.else.else.else.else.else.else."
                                 "else.else.else.else.else.else.else";
-    _Static_assert(sizeof ELSES == (LIMIT_CASES - 1) * sizeof "else",
-                   "one for each branch");
+    static_assert(sizeof ELSES == (LIMIT_CASES - 1) * sizeof "else",
+                  "one for each branch");
     CHECK(branch >= 1 && branch <= LIMIT_CASES);
     return branch == 1 ? view_of_text("then")
                        : view_of(ELSES, (branch - 1) * sizeof "else" - 1);

@@ -25,7 +25,7 @@ ALLOC_RESULT void *
 alloc_room(void *items, size_t count, size_t *capacity, size_t item_bytes);
 
 /* For memory from another source. Prints the message, and ends the process. */
-__attribute__((noreturn)) void alloc_fail(void);
+[[noreturn]] void alloc_fail(void);
 
 /*
  * Makes a failure exit with this code; in libconsens it aborts. `advice` says what to change, and

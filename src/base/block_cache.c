@@ -6,7 +6,7 @@
 // glibc's blocks hold 8 bytes more than a multiple of 16.
 enum { STEP_BYTES = 16, EXTRA_BYTES = 8 };
 
-static _Thread_local struct block_cache *own;
+static thread_local struct block_cache *own;
 
 static size_t bytes_of(size_t size)
 {

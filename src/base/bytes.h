@@ -6,7 +6,6 @@
 #ifndef CONSENS_BASE_BYTES_H
 #define CONSENS_BASE_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

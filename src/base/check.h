@@ -17,8 +17,7 @@
     } while (0)
 
 /* Prints the condition and its source location, then aborts. */
-void base_check_failed(const char *condition, const char *file, int line)
-    __attribute__((noreturn));
+[[noreturn]] void base_check_failed(const char *condition, const char *file, int line);
 
 /*
  * Sets the function that prints a failed check. It must return even if stderr is blocked, or the

@@ -9,7 +9,6 @@
 
 #include "base/bytes.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { DECIMAL_TEXT_BYTES_MAX = 64 }; // of a whole duration or size

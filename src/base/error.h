@@ -6,8 +6,6 @@
 #ifndef CONSENS_BASE_ERROR_H
 #define CONSENS_BASE_ERROR_H
 
-#include <stdbool.h>
-
 enum { ERROR_BYTES = 2048 };
 
 struct error {

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
 
@@ -40,7 +39,7 @@ void fatal_signals_enable(void)
 
 void fatal_signals_prepare_thread(void)
 {
-    static _Thread_local bool is_prepared;
+    static thread_local bool is_prepared;
     if (stack_bytes == 0 || is_prepared) {
         return;
     }

@@ -10,7 +10,6 @@
 #define CONSENS_BASE_FAULT_SWITCH_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct fault_switch {

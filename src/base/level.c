@@ -10,8 +10,8 @@ static const char *const FIRST_RELEASES[] = {
     [5] = "0.5.0", [6] = "0.6.0", [7] = "0.11.0",
 };
 
-_Static_assert(sizeof FIRST_RELEASES / sizeof FIRST_RELEASES[0] == LEVEL_OWN + 1,
-               "every level has a release");
+static_assert(sizeof FIRST_RELEASES / sizeof FIRST_RELEASES[0] == LEVEL_OWN + 1,
+              "every level has a release");
 
 const char *level_first_release(uint32_t level)
 {

@@ -182,13 +182,13 @@ enum {
     LIMIT_STEP_TRACE_BYTES = 1024 * 1024 * 1024, // written by one process (CONSENS_TRACE)
 };
 
-_Static_assert(LIMIT_RING_ENTRIES >= 4 * LIMIT_WINDOW_ENTRIES,
-               "paxos_settings.ring_entries");
-_Static_assert(LIMIT_WINDOW_BYTES >= 2 * LIMIT_ENTRY_BYTES,
-               "two large values can be in flight at once");
-_Static_assert(LIMIT_MESSAGE_BYTES >= LIMIT_ENTRY_BYTES, "one entry fits one message");
-_Static_assert(LIMIT_CLIENT_MESSAGE_BYTES >= 2 * LIMIT_COMMAND_BYTES,
-               "a large value can share a batch");
+static_assert(LIMIT_RING_ENTRIES >= 4 * LIMIT_WINDOW_ENTRIES,
+              "paxos_settings.ring_entries");
+static_assert(LIMIT_WINDOW_BYTES >= 2 * LIMIT_ENTRY_BYTES,
+              "two large values can be in flight at once");
+static_assert(LIMIT_MESSAGE_BYTES >= LIMIT_ENTRY_BYTES, "one entry fits one message");
+static_assert(LIMIT_CLIENT_MESSAGE_BYTES >= 2 * LIMIT_COMMAND_BYTES,
+              "a large value can share a batch");
 
 #define LIMIT_ONCE_MS ((uint64_t)300 * 1000)             // retention of idempotency keys
 #define LIMIT_TTL_MS  ((uint64_t)366 * 24 * 3600 * 1000) // maximum TTL of a key: one year

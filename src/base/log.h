@@ -16,7 +16,6 @@
 #ifndef CONSENS_BASE_LOG_H
 #define CONSENS_BASE_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };

@@ -12,7 +12,6 @@
 #define CONSENS_BASE_POLL_SET_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct polled_socket {

@@ -6,7 +6,6 @@
 #ifndef CONSENS_BASE_POOL_H
 #define CONSENS_BASE_POOL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <bsd/sys/queue.h>

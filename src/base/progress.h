@@ -11,7 +11,6 @@
 #include "base/cert_expiry.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress {

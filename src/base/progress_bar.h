@@ -6,7 +6,6 @@
 #ifndef CONSENS_BASE_PROGRESS_BAR_H
 #define CONSENS_BASE_PROGRESS_BAR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress_bar { // all zero: it shows nothing

@@ -11,7 +11,6 @@
 
 #include "base/bytes.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Rounds up. False: `text` is malformed or longer than DECIMAL_TEXT_BYTES_MAX, or overflows. */

@@ -7,7 +7,6 @@
 #ifndef CONSENS_BASE_SPARE_H
 #define CONSENS_BASE_SPARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,8 +9,6 @@
 #ifndef CONSENS_BASE_STATUS_H
 #define CONSENS_BASE_STATUS_H
 
-#include <stdbool.h>
-
 enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
 
 // clang-format off

@@ -7,7 +7,6 @@
 #ifndef CONSENS_BASE_TASK_H
 #define CONSENS_BASE_TASK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct task;

@@ -11,7 +11,6 @@
 #include "base/limits.h"
 #include "config/value.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { OPTIONS_MAX = 28 };

@@ -8,8 +8,6 @@
 #ifndef CONSENS_CLI_OUT_OF_MEMORY_H
 #define CONSENS_CLI_OUT_OF_MEMORY_H
 
-#include <stdbool.h>
-
 /* Only a command that runs nodes advises to lower limits/memory. */
 void out_of_memory_install(bool runs_nodes);
 

@@ -41,7 +41,7 @@ static bool has_child_got(const siginfo_t *info)
     return info->si_code == SI_KERNEL && !(is_hangup && getsid(0) == getpid());
 }
 
-static _Noreturn void supervise(pid_t child, const sigset_t *signals)
+[[noreturn]] static void supervise(pid_t child, const sigset_t *signals)
 {
     for (;;) {
         siginfo_t info;

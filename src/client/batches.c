@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "wire/client_response.h"
 
-_Static_assert((int)BATCH_TRIES_MAX <= (int)CLIENT_BATCH_REQUESTS_MAX, "protocol.md");
+static_assert((int)BATCH_TRIES_MAX <= (int)CLIENT_BATCH_REQUESTS_MAX, "protocol.md");
 
 /*
  * A node rejects a whole batch for one operation or option that it does not know, so only those of

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-_Static_assert(2 * PAXOS_MEMBERS_MAX <= CONSENS_ENDPOINTS_MAX, "a report fits");
+static_assert(2 * PAXOS_MEMBERS_MAX <= CONSENS_ENDPOINTS_MAX, "a report fits");
 
 enum {
     // Polling intervals. A command that ends sooner than the first one never polls.

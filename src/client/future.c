@@ -15,8 +15,8 @@ enum { WAIT_MAX_MS = INT32_MAX };
 
 /* ---- the client -------------------------------------------------------------------- */
 
-static atomic_uint generation;                     // incremented in each child process
-static _Thread_local uint8_t running_chain_length; // including the running callback
+static atomic_uint generation;                    // incremented in each child process
+static thread_local uint8_t running_chain_length; // including the running callback
 
 static void begin_child(void)
 {

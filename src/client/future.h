@@ -106,7 +106,7 @@ struct consens_future { // one allocation, with the request and a small result
     struct client_call call;
     struct consens_request copy;
     // Only these two are not initialized:
-    _Alignas(max_align_t) uint8_t result_storage[FUTURE_RESULT_BYTES];
+    alignas(max_align_t) uint8_t result_storage[FUTURE_RESULT_BYTES];
     uint8_t arguments[]; // the request's key and value
 };
 

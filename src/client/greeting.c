@@ -1,6 +1,5 @@
 #include "client/greeting.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <zmq.h>
 

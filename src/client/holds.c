@@ -115,8 +115,8 @@ bool holds_must_settle(const struct consens_future *future,
            response->result.status == CS_PRECONDITION;
 }
 
-_Static_assert((int)CONSENS_EVENT_CHANGES == (int)WATCH_EVENT_CHANGES, "same numbers");
-_Static_assert((int)CONSENS_EVENT_SYNC == (int)WATCH_EVENT_SYNC, "same numbers");
+static_assert((int)CONSENS_EVENT_CHANGES == (int)WATCH_EVENT_CHANGES, "same numbers");
+static_assert((int)CONSENS_EVENT_SYNC == (int)WATCH_EVENT_SYNC, "same numbers");
 
 void holds_take_event(struct consens_future *future, const struct response *response)
 {

@@ -5,9 +5,9 @@
 #include "base/limits.h"
 #include "client/request.h"
 
-_Static_assert((int)CONSENS_WAIT_MAX_MS == (int)CLIENT_TIMEOUT_MAX_MS, "protocol.md");
-_Static_assert((int)CONSENS_ONCE_BYTES_MAX == (int)LIMIT_ONCE_KEY_BYTES, "protocol.md");
-_Static_assert((int)CONSENS_LIST_MAX == (int)LIMIT_LIST_KEYS, "protocol.md");
+static_assert((int)CONSENS_WAIT_MAX_MS == (int)CLIENT_TIMEOUT_MAX_MS, "protocol.md");
+static_assert((int)CONSENS_ONCE_BYTES_MAX == (int)LIMIT_ONCE_KEY_BYTES, "protocol.md");
+static_assert((int)CONSENS_LIST_MAX == (int)LIMIT_LIST_KEYS, "protocol.md");
 
 static void
 set_number(struct consens_request *request, enum option_id id, uint64_t number)

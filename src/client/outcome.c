@@ -90,7 +90,7 @@ static const char *keep_if_any(uint8_t **at, struct cs_view view)
 
 /* ---- items of a list or an event, results of a txn ---- */
 
-_Static_assert((int)CONSENS_WENT_WITH_OWNER == (int)REASON_OWNER_DELETED, "same numbers");
+static_assert((int)CONSENS_WENT_WITH_OWNER == (int)REASON_OWNER_DELETED, "same numbers");
 
 /* An outcome's buffer begins with the arrays, whose sizes keep them aligned. The texts follow. */
 struct space {

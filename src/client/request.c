@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-_Static_assert((int)CONSENS_KEY_BYTES_MAX == (int)LIMIT_SHORT_KEY_BYTES, "client.h");
-_Static_assert((int)CONSENS_LONG_KEY_BYTES_MAX == (int)LIMIT_KEY_BYTES, "client.h");
-_Static_assert((int)CONSENS_VALUE_BYTES_MAX == (int)LIMIT_VALUE_BYTES, "client.h");
-_Static_assert((int)CONSENS_TIMEOUT_MS == (int)CLIENT_TIMEOUT_DEFAULT_MS, "protocol.md");
-_Static_assert((int)CONSENS_TIMEOUT_MAX_MS == (int)CLIENT_TIMEOUT_MAX_MS, "protocol.md");
-_Static_assert((int)CONSENS_IF_REVISION == (int)COMMAND_IF_REVISION, "same numbers");
-_Static_assert((int)CONSENS_LOCAL == (int)REQUEST_LOCAL, "same numbers");
+static_assert((int)CONSENS_KEY_BYTES_MAX == (int)LIMIT_SHORT_KEY_BYTES, "client.h");
+static_assert((int)CONSENS_LONG_KEY_BYTES_MAX == (int)LIMIT_KEY_BYTES, "client.h");
+static_assert((int)CONSENS_VALUE_BYTES_MAX == (int)LIMIT_VALUE_BYTES, "client.h");
+static_assert((int)CONSENS_TIMEOUT_MS == (int)CLIENT_TIMEOUT_DEFAULT_MS, "protocol.md");
+static_assert((int)CONSENS_TIMEOUT_MAX_MS == (int)CLIENT_TIMEOUT_MAX_MS, "protocol.md");
+static_assert((int)CONSENS_IF_REVISION == (int)COMMAND_IF_REVISION, "same numbers");
+static_assert((int)CONSENS_LOCAL == (int)REQUEST_LOCAL, "same numbers");
 
 enum {
     FAILOVER_SHARE = 4,

@@ -7,7 +7,7 @@
 
 enum { SLOT_BITS = 11, TRY_BITS = 16, NUMBER_BITS = 64 - TRY_BITS - SLOT_BITS };
 
-_Static_assert(TRIES_SLOTS <= 1 << SLOT_BITS, "a slot's number fits");
+static_assert(TRIES_SLOTS <= 1 << SLOT_BITS, "a slot's number fits");
 
 #define TRY_MASK  (((uint64_t)1 << TRY_BITS) - 1)
 #define SLOT_MASK (((uint64_t)1 << SLOT_BITS) - 1)
@@ -16,8 +16,8 @@ _Static_assert(TRIES_SLOTS <= 1 << SLOT_BITS, "a slot's number fits");
 
 /* ---- the session ------------------------------------------------------------------- */
 
-_Static_assert((int)CONSENS_SESSION_WRITES_MAX == (int)LIMIT_SESSION_RESULTS,
-               "a node keeps this many responses per session");
+static_assert((int)CONSENS_SESSION_WRITES_MAX == (int)LIMIT_SESSION_RESULTS,
+              "a node keeps this many responses per session");
 
 static bool *open_flag_of(struct session *session, uint64_t sequence)
 {

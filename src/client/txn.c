@@ -4,15 +4,15 @@
 #include "base/limits.h"
 #include "client/request.h"
 
-_Static_assert((int)CONSENS_KEY_VERSION == (int)CONDITION_VERSION, "same numbers");
-_Static_assert((int)CONSENS_KEY_REVISION == (int)CONDITION_REVISION, "same numbers");
-_Static_assert((int)CONSENS_KEY_CREATED == (int)CONDITION_CREATED, "same numbers");
-_Static_assert((int)CONSENS_KEY_COUNT == (int)CONDITION_COUNT, "same numbers");
-_Static_assert((int)CONSENS_KEY_VALUE == (int)CONDITION_VALUE, "same numbers");
-_Static_assert((int)CONSENS_KEY_OWNER == (int)CONDITION_OWNER, "same numbers");
-_Static_assert((int)CONSENS_KEY_NUMBER == (int)CONDITION_NUMBER, "same numbers");
-_Static_assert((int)CONSENS_GREATER == (int)RELATION_GREATER, "same numbers");
-_Static_assert((int)CONSENS_TXN_PARTS_MAX == (int)LIMIT_CASE_PARTS, "protocol.md");
+static_assert((int)CONSENS_KEY_VERSION == (int)CONDITION_VERSION, "same numbers");
+static_assert((int)CONSENS_KEY_REVISION == (int)CONDITION_REVISION, "same numbers");
+static_assert((int)CONSENS_KEY_CREATED == (int)CONDITION_CREATED, "same numbers");
+static_assert((int)CONSENS_KEY_COUNT == (int)CONDITION_COUNT, "same numbers");
+static_assert((int)CONSENS_KEY_VALUE == (int)CONDITION_VALUE, "same numbers");
+static_assert((int)CONSENS_KEY_OWNER == (int)CONDITION_OWNER, "same numbers");
+static_assert((int)CONSENS_KEY_NUMBER == (int)CONDITION_NUMBER, "same numbers");
+static_assert((int)CONSENS_GREATER == (int)RELATION_GREATER, "same numbers");
+static_assert((int)CONSENS_TXN_PARTS_MAX == (int)LIMIT_CASE_PARTS, "protocol.md");
 
 /* Checked after each part: a node disconnects a client that sends a much larger message. */
 static void limit_size(struct consens_request *txn)

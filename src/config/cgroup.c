@@ -7,7 +7,6 @@
 
 #include "base/extremes.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 
 #include "config/advertised.h"
 
-_Static_assert((int)ADDRESS_NAMED_TEXT_BYTES <= (int)SETTINGS_TEXT_BYTES, "it fits");
+static_assert((int)ADDRESS_NAMED_TEXT_BYTES <= (int)SETTINGS_TEXT_BYTES, "it fits");
 
 /* The host of a port that listens on all addresses. A name outlasts an address. */
 static struct address choose_host(const struct settings_node *node)

@@ -13,7 +13,7 @@
 
 enum { URL_BYTES = 256, LISTENERS = 3, LISTENERS_MAX = 5 }; // the last two are optional
 
-_Static_assert(SETTINGS_TEXT_BYTES >= (int)ADDRESS_NAMED_TEXT_BYTES, "all addresses fit");
+static_assert(SETTINGS_TEXT_BYTES >= (int)ADDRESS_NAMED_TEXT_BYTES, "all addresses fit");
 
 static const char URL_PREFIX[] = "http://";
 static const char SPACES[] = " \t\r\n";

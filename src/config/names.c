@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "config/settings.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

@@ -6,7 +6,6 @@
 #ifndef CONSENS_CONFIG_NAMES_H
 #define CONSENS_CONFIG_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { NAMES_BYTES_MAX = 64 }; // longer names match nothing

@@ -34,7 +34,7 @@ enum {
 void settings_source_from_environment(struct settings_environment *environment,
                                       struct settings_source *out_source)
 {
-    char(*texts)[ENVIRONMENT_TEXT_BYTES] = environment->texts;
+    char (*texts)[ENVIRONMENT_TEXT_BYTES] = environment->texts;
     *out_source = (struct settings_source){
         .file = environment_read("CONSENS_CONFIG", texts[0]),
         .node = environment_read("CONSENS_NODE", texts[1]),

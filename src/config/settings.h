@@ -13,7 +13,6 @@
 #include "config/environment.h"
 #include "config/etcd/as_etcd.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

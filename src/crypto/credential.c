@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "crypto/secret.h"
 
-_Static_assert((int)CREDENTIAL_BYTES <= (int)LIMIT_USER_NAME_BYTES, "a hash fits");
+static_assert((int)CREDENTIAL_BYTES <= (int)LIMIT_USER_NAME_BYTES, "a hash fits");
 
 // Only the secret counts: the server key of a token is outdated after a rotation.
 bool credential_set_token(struct cs_view text,
@@ -40,7 +40,7 @@ bool credential_set_name(struct cs_view name,
 
 void credential_set_login(struct cs_view text, struct credential *out)
 {
-    _Static_assert(LOGIN_BYTES <= sizeof out->data, "a login token fits");
+    static_assert(LOGIN_BYTES <= sizeof out->data, "a login token fits");
     out->kind = CREDENTIAL_LOGIN;
     out->bytes = login_parse(text, out->data) ? LOGIN_BYTES : 0;
 }

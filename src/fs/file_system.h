@@ -6,8 +6,6 @@
 #ifndef CONSENS_FS_FILE_SYSTEM_H
 #define CONSENS_FS_FILE_SYSTEM_H
 
-#include <stdbool.h>
-
 struct file_system {
     const char *network; // name of a network file system, which is refused; or NULL
     bool is_memory;

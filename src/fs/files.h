@@ -14,7 +14,6 @@
 #include "base/fault_switch.h"
 #include "base/plain_files.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,8 +7,6 @@
 #ifndef CONSENS_FS_OWNER_H
 #define CONSENS_FS_OWNER_H
 
-#include <stdbool.h>
-
 enum { OWNER_ADVICE_BYTES = 1536 };
 
 /*

@@ -2,8 +2,8 @@
 
 #include <stddef.h>
 
-static _Thread_local void (*observer)(void *context);
-static _Thread_local void *observer_context;
+static thread_local void (*observer)(void *context);
+static thread_local void *observer_context;
 
 void syncs_observe(void (*begins)(void *context), void *context)
 {

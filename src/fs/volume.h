@@ -6,7 +6,6 @@
 #ifndef CONSENS_FS_VOLUME_H
 #define CONSENS_FS_VOLUME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Of the volume that holds an open file or directory. Both ignore quotas. */

@@ -3,7 +3,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 
 enum { OPTION_RTO_MIN_US = 45 }; // TCP_RTO_MIN_US, which older headers lack
@@ -17,7 +16,7 @@ static const int RTO_MIN_US = 8 * 1000;
 static const int RTO_MIN_COARSE_US = 20 * 1000;
 
 static atomic_bool tunes_dialers;
-static _Thread_local bool is_binding;
+static thread_local bool is_binding;
 
 static bool set_option(int descriptor, int option, int value)
 {

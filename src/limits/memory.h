@@ -13,7 +13,6 @@
 #ifndef CONSENS_LIMITS_MEMORY_H
 #define CONSENS_LIMITS_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

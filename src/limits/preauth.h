@@ -8,7 +8,6 @@
 #ifndef CONSENS_LIMITS_PREAUTH_H
 #define CONSENS_LIMITS_PREAUTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

@@ -394,7 +394,7 @@ static int64_t read_machine_bytes(int sockstat)
                          : -1;
 }
 
-__attribute__((noreturn)) static void *run(void *unused)
+[[noreturn]] static void *run(void *unused)
 {
     thread_set_name("socket-memory");
     (void)unused;

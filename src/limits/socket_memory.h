@@ -20,8 +20,6 @@
 #ifndef CONSENS_LIMITS_SOCKET_MEMORY_H
 #define CONSENS_LIMITS_SOCKET_MEMORY_H
 
-#include <stdbool.h>
-
 // The kernel's structures for an idle socket, which its owner counts with the connection.
 enum { SOCKET_MEMORY_IDLE_BYTES = 4 * 1024 };
 

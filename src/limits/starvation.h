@@ -9,7 +9,6 @@
 #ifndef CONSENS_LIMITS_STARVATION_H
 #define CONSENS_LIMITS_STARVATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { STARVATION_STALL_MS = 2000 };

@@ -11,7 +11,6 @@
 #include "limits/resources.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <bsd/sys/queue.h>

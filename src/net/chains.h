@@ -10,7 +10,6 @@
 #define CONSENS_NET_CHAINS_H
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 /*
  * Calls `verify`, which must use X509_verify_cert(), with OpenSSL's chain and then with the others,

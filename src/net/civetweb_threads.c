@@ -47,8 +47,8 @@ struct civetweb_threads {
     struct feed feeds[];
 };
 
-static _Thread_local bool is_master;
-static _Thread_local bool is_worker;
+static thread_local bool is_master;
+static thread_local bool is_worker;
 
 static void pause_briefly(void)
 {

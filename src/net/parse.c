@@ -30,7 +30,7 @@ void parse_allow_tabs(void)
 {
     // glibc's table of character classes starts at index -128.
     enum { FIRST = 128, CLASSES = 384 };
-    static _Thread_local unsigned short classes[CLASSES];
+    static thread_local unsigned short classes[CLASSES];
     const unsigned short **table = __ctype_b_loc();
     if (((*table)['\t'] & _ISprint) != 0) {
         return;

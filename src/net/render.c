@@ -52,8 +52,8 @@ static const char *format_date(time_t now_s)
     // strftime() would use the names of the process's locale.
     static const char days[] = "SunMonTueWedThuFriSat";
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-    static _Thread_local char text[80];
-    static _Thread_local time_t text_s;
+    static thread_local char text[80];
+    static thread_local time_t text_s;
     if (text_s != now_s || text[0] == '\0') {
         struct tm parts;
         CHECK(gmtime_r(&now_s, &parts) != NULL);

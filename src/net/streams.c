@@ -105,7 +105,7 @@ static void close_chunk(struct stream *stream, size_t start)
     }
     for (size_t i = 0; i < CHUNK_DIGITS; i++) {
         out->data[start + CHUNK_DIGITS - 1 - i] =
-            (uint8_t) "0123456789abcdef"[bytes >> 4 * i & 15];
+            (uint8_t)"0123456789abcdef"[bytes >> 4 * i & 15];
     }
     text_append(out, "\r\n");
 }

@@ -8,7 +8,6 @@
 #define CONSENS_NET_TLS_LOG_H
 
 #include <openssl/types.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum tls_cause {

@@ -7,8 +7,6 @@
 #ifndef CONSENS_NODE_NOTIFY_H
 #define CONSENS_NODE_NOTIFY_H
 
-#include <stdbool.h>
-
 /*
  * A restart within the process is NOTIFY_LOADING and NOTIFY_READY again. It must not be
  * NOTIFY_STOPPING, after which systemd kills a process that does not exit.

@@ -69,7 +69,7 @@ static int fail(const struct error *error, int code)
 
 // Used on a second signal, and before the node serves. A starting node has no leadership to
 // transfer, and recovers as after a crash.
-__attribute__((noreturn)) static void exit_now(int code)
+[[noreturn]] static void exit_now(int code)
 {
     log_line(LOG_LEVEL_INFO, "event=stopped exit=%d", code);
     log_flush();

@@ -11,7 +11,6 @@
 #ifndef CONSENS_OVERRIDES_SEAM_H
 #define CONSENS_OVERRIDES_SEAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

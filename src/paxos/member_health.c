@@ -18,8 +18,8 @@ enum {
     SPARE_PART = 8,      // of the memory for entries: kept for requests in flight (H8)
 };
 
-_Static_assert(PROBE_KEPT_MS > 2 * TIMERS_ROUND_MAX_MS,
-               "a request is repeated within two rounds");
+static_assert(PROBE_KEPT_MS > 2 * TIMERS_ROUND_MAX_MS,
+              "a request is repeated within two rounds");
 
 /* ---- this node ---- */
 

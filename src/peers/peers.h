@@ -17,7 +17,6 @@
 #include "peers/keys.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 
 struct as_etcd;
 struct peers;

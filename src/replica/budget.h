@@ -7,7 +7,6 @@
 #ifndef CONSENS_REPLICA_BUDGET_H
 #define CONSENS_REPLICA_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct budget_facts {

@@ -7,7 +7,6 @@
 #ifndef CONSENS_REPLICA_CHORES_H
 #define CONSENS_REPLICA_CHORES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CHORES_REPORT_MS = 100 }; // between a voter's reports that it writes a snapshot

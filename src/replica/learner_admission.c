@@ -9,7 +9,7 @@
 
 enum { BREAK_MS = 1000 }; // a learner calls ten times in this time
 
-_Static_assert(ENTRY_NAME_BYTES_MAX + 1 == CARD_NAME_BYTES, "an entry has a card's name");
+static_assert(ENTRY_NAME_BYTES_MAX + 1 == CARD_NAME_BYTES, "an entry has a card's name");
 
 bool learner_admission_can_judge(const struct replica *replica)
 {

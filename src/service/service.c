@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-_Static_assert(RESPONSE_LAG_UNKNOWN == UINT64_MAX, "as replica_lag_ms() returns it");
+static_assert(RESPONSE_LAG_UNKNOWN == UINT64_MAX, "as replica_lag_ms() returns it");
 
 /* ---- reports of the replica ---- */
 

@@ -6,8 +6,8 @@
 
 #include <stdlib.h>
 
-_Static_assert((int)STATE_RECORD_BYTES_MAX <= SNAPSHOT_CHUNK_BYTES_MAX,
-               "each record fits an empty chunk");
+static_assert((int)STATE_RECORD_BYTES_MAX <= SNAPSHOT_CHUNK_BYTES_MAX,
+              "each record fits an empty chunk");
 
 void snapshot_chunk_init(struct snapshot_chunk *chunk)
 {

@@ -10,10 +10,10 @@
 
 #include <string.h>
 
-_Static_assert((int)CARD_NAME_BYTES == SETTINGS_NAME_BYTES &&
-                   (int)CARD_ADDRESS_BYTES == SETTINGS_TEXT_BYTES &&
-                   (int)PAXOS_MEMBERS_MAX == SETTINGS_NODES_MAX,
-               "a card holds a node of the settings");
+static_assert((int)CARD_NAME_BYTES == SETTINGS_NAME_BYTES &&
+                  (int)CARD_ADDRESS_BYTES == SETTINGS_TEXT_BYTES &&
+                  (int)PAXOS_MEMBERS_MAX == SETTINGS_NODES_MAX,
+              "a card holds a node of the settings");
 
 enum { NONE = PAXOS_MEMBERS_MAX };
 

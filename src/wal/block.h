@@ -10,8 +10,6 @@
 #include "fs/files.h"
 #include "wal/fields.h"
 
-#include <stdbool.h>
-
 enum {
     BLOCK_HEADER_BYTES = 208,
     BLOCK_ALIGN_BYTES = FILES_ALIGN_BYTES,

@@ -14,8 +14,6 @@
 
 #include <consens/paxos.h>
 
-#include <stdbool.h>
-
 enum { EXTENT_SPAN_BYTES = 256 * 1024 };
 
 struct extent_place { // of a record

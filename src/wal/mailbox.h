@@ -10,7 +10,6 @@
 #ifndef CONSENS_WAL_MAILBOX_H
 #define CONSENS_WAL_MAILBOX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct mailbox;

@@ -43,9 +43,9 @@ enum {
                      LIMIT_RING_ENTRIES * RECORD_ENTRY_BYTES + RECORD_HEAD_BYTES +
                      RECORD_STATE_BYTES_MAX
 };
-_Static_assert(SYNC_BYTES_MAX <= (int)WAL_BLOCK_BODY_MAX &&
-                   SYNC_BYTES_MAX <= LIMIT_SEGMENT_BYTES_MIN / 2,
-               "the longest SYNC record fits into a block");
+static_assert(SYNC_BYTES_MAX <= (int)WAL_BLOCK_BODY_MAX &&
+                  SYNC_BYTES_MAX <= LIMIT_SEGMENT_BYTES_MIN / 2,
+              "the longest SYNC record fits into a block");
 
 static size_t aligned(size_t bytes)
 {

@@ -11,8 +11,6 @@
 
 #include <consens/paxos.h>
 
-#include <stdbool.h>
-
 enum {
     RECORD_HEAD_BYTES = 88,
     RECORD_ENTRY_BYTES = 48,

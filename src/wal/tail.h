@@ -12,8 +12,6 @@
 
 #include <consens/paxos.h>
 
-#include <stdbool.h>
-
 struct tail {
     struct paxos_entry *entries; // the i-th at (start + i) % capacity
     uint32_t capacity;

@@ -4,9 +4,9 @@ enum { MARK = 0xc1, HEAD_BYTES = 2, UNDO_BYTES = 9 };
 enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, HAS_SOURCE = 0x20, IS_SEQUEL = 0x10 };
 enum { ASKS_NAME = 0x08, KIND_MASK = 0x07 };
 
-_Static_assert(CREDENTIAL_KINDS <= KIND_MASK + 1, "every kind fits");
+static_assert(CREDENTIAL_KINDS <= KIND_MASK + 1, "every kind fits");
 
-_Static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
+static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
 
 static void pack_field(struct cs_buffer *out, struct cs_view field)
 {

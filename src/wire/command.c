@@ -44,16 +44,16 @@ enum {
     COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9 + 5,
 };
 
-_Static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
-_Static_assert(COMMAND_OVERHEAD_BYTES_MAX + LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
-                   LIMIT_COMMAND_BYTES,
-               "the largest command is a legal one");
-_Static_assert(BRANCHES_OVERHEAD_BYTES_MAX + 4 * LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
-                   LIMIT_CASES_BYTES,
-               "likewise with a condition, an owner and a fencing token");
-_Static_assert(BATCH_HEAD_BYTES + BATCH_ELEMENT_HEAD_BYTES_MAX + LIMIT_COMMAND_BYTES <=
-                   LIMIT_ENTRY_BYTES,
-               "the largest command fits a batch of its own");
+static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
+static_assert(COMMAND_OVERHEAD_BYTES_MAX + LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
+                  LIMIT_COMMAND_BYTES,
+              "the largest command is a legal one");
+static_assert(BRANCHES_OVERHEAD_BYTES_MAX + 4 * LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
+                  LIMIT_CASES_BYTES,
+              "likewise with a condition, an owner and a fencing token");
+static_assert(BATCH_HEAD_BYTES + BATCH_ELEMENT_HEAD_BYTES_MAX + LIMIT_COMMAND_BYTES <=
+                  LIMIT_ENTRY_BYTES,
+              "the largest command fits a batch of its own");
 
 static inline bool is_for_log(const struct command *command)
 {

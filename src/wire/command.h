@@ -13,8 +13,6 @@
 #include "base/bytes.h"
 #include "wire/reader.h"
 
-#include <stdbool.h>
-
 struct command_origin {
     uint32_t seat;
     uint64_t boot;

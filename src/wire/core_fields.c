@@ -40,7 +40,7 @@ static const struct field HELLO_REPLY[] = {
     PAIR(hello_reply.known_incarnation),
 };
 
-_Static_assert(PAXOS_MEMBERS_MAX == 7, "Configs list every seat");
+static_assert(PAXOS_MEMBERS_MAX == 7, "Configs list every seat");
 
 static const struct field FORM[] = {
     PAIR(form.config.cluster_id), U32(form.config.epoch), COUNT(form.config.member_count),

@@ -28,10 +28,7 @@ void fields_put(msgpack_packer *packer, struct fields fields, const void *owner)
 /* Each value must be within the range of its row. */
 void fields_take(struct reader *reader, struct fields fields, void *owner);
 
-#define FIELDS_OF(table)                                                                 \
-    {                                                                                    \
-        table, sizeof(table) / sizeof((table)[0])                                        \
-    }
+#define FIELDS_OF(table) {table, sizeof(table) / sizeof((table)[0])}
 // Slots stay far below 2^64, so that sums of slots and counts cannot wrap around.
 #define SLOT_MAX ((uint64_t)1 << 62)
 

@@ -9,8 +9,6 @@
 
 #include "base/bytes.h"
 
-#include <stdbool.h>
-
 enum { IN_JSON_REASON_BYTES = 192 };
 
 #define IN_JSON_UTF16                                                                    \

@@ -101,7 +101,7 @@ struct cs_view entry_url_address(struct cs_view url)
 /* Leaves only the port of an address on the loopback. */
 static struct cs_view without_loopback(struct cs_view address)
 {
-    _Static_assert(sizeof "localhost" == sizeof "127.0.0.1", "one length serves both");
+    static_assert(sizeof "localhost" == sizeof "127.0.0.1", "one length serves both");
     const size_t bytes = strlen("localhost");
     bool is_loopback = view_begins_with(address, view_of_text("localhost:")) ||
                        view_begins_with(address, view_of_text("127.0.0.1:"));

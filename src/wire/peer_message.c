@@ -45,16 +45,16 @@ enum {
     FIXED_FRAME_BYTES_MAX = 2048, // without entries and cards
 };
 
-_Static_assert(LIMIT_MESSAGE_BYTES + LIMIT_MESSAGE_ENTRIES * FIXED_ENTRY_BYTES_MAX +
-                       FIXED_FRAME_BYTES_MAX <=
-                   LIMIT_FRAME_BYTES,
-               "the largest core message fits a frame");
-_Static_assert(LIMIT_ENTRY_BYTES + FIXED_FRAME_BYTES_MAX <= LIMIT_FRAME_BYTES,
-               "the largest FORWARD fits a frame");
-_Static_assert(WIRE_SNAPSHOT_BYTES_MAX + FIXED_FRAME_BYTES_MAX <= LIMIT_FRAME_BYTES,
-               "the largest SNAPSHOT_PART fits a frame");
-_Static_assert(WIRE_FORWARD_COMMANDS_MAX * 9 + FIXED_FRAME_BYTES_MAX <= LIMIT_FRAME_BYTES,
-               "the largest REFUSED fits a frame");
+static_assert(LIMIT_MESSAGE_BYTES + LIMIT_MESSAGE_ENTRIES * FIXED_ENTRY_BYTES_MAX +
+                      FIXED_FRAME_BYTES_MAX <=
+                  LIMIT_FRAME_BYTES,
+              "the largest core message fits a frame");
+static_assert(LIMIT_ENTRY_BYTES + FIXED_FRAME_BYTES_MAX <= LIMIT_FRAME_BYTES,
+              "the largest FORWARD fits a frame");
+static_assert(WIRE_SNAPSHOT_BYTES_MAX + FIXED_FRAME_BYTES_MAX <= LIMIT_FRAME_BYTES,
+              "the largest SNAPSHOT_PART fits a frame");
+static_assert(WIRE_FORWARD_COMMANDS_MAX * 9 + FIXED_FRAME_BYTES_MAX <= LIMIT_FRAME_BYTES,
+              "the largest REFUSED fits a frame");
 
 /* ---- tables ------------------------------------------------------------------------ */
 

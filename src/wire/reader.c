@@ -89,8 +89,9 @@ static uint64_t take_float(struct reader *reader, uint8_t first)
 }
 
 /* The encodings that only a lenient reader accepts. Out of line: they are rare. */
-static __attribute__((noinline)) uint64_t
-take_unusual(struct reader *reader, uint8_t first, uint64_t max)
+static __attribute__((noinline)) uint64_t take_unusual(struct reader *reader,
+                                                       uint8_t first,
+                                                       uint64_t max)
 {
     uint64_t value = 0;
     if (first >= 0xd0 && first <= 0xd3) {

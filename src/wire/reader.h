@@ -14,8 +14,6 @@
 
 #include "base/bytes.h"
 
-#include <stdbool.h>
-
 struct reader {
     struct cs_view bytes;
     size_t at;

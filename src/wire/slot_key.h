@@ -15,7 +15,6 @@
 
 #include "base/bytes.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define SLOT_KEY_MARK "\0consens"

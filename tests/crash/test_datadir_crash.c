@@ -53,7 +53,7 @@ static void expect(bool holds, const char *text)
 
 static bool write_file(const struct files *files, const char *name, enum age age)
 {
-    _Alignas(FILES_ALIGN_BYTES) char page[FILES_ALIGN_BYTES] = {0};
+    alignas(FILES_ALIGN_BYTES) char page[FILES_ALIGN_BYTES] = {0};
     (void)snprintf(page, sizeof page, "%s", TEXTS[age]);
     int handle = files->open_file(files->context, name, true);
     if (handle < 0) {

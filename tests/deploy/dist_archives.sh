@@ -13,7 +13,7 @@ arches=(amd64)
 is 'the checksums are right' ${#arches[@]} "$(cd "$built/dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')"
 declare -A sources=([c]=glibc [m]=glibc [ssl]=openssl [crypto]=openssl [crypt]=libxcrypt [zmq]=zeromq3 [sodium]=libsodium
     [yaml]=libyaml [z]=zlib [zstd]=libzstd)
-declare -A machines=([amd64]=X86-64 [arm64]=AArch64) debians=([gcc-12]=12 [gcc-14]=13)
+declare -A machines=([amd64]=X86-64 [arm64]=AArch64) debians=([gcc-14]=13)
 version_of() { jq -r --arg name "$1" '.components[] | select(.name == $name).version' "$doc/consens.cdx.json"; }
 for arch in "${arches[@]}"; do
     program=$work/$arch/bin/consens doc=$work/$arch/share/doc/consens

@@ -26,7 +26,7 @@ enum {
 };
 
 static const struct history_limits LIMITS = {.bytes_max = HISTORY_BYTES};
-static _Alignas(PAGE_BYTES) uint8_t content[PAGES][PAGE_BYTES];
+static alignas(PAGE_BYTES) uint8_t content[PAGES][PAGE_BYTES];
 
 static struct kv *make_state(void)
 {

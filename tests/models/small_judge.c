@@ -155,7 +155,7 @@ void judge_lost(struct small_world *world, uint32_t at)
         struct led_ballot *led = &world->ballots[i];
         for (uint32_t slot = 0; slot < SLOTS_MAX; slot++) {
             led->lost[slot] |= led->votes[slot] & (uint8_t)(1u << at);
-            led->votes[slot] &= (uint8_t) ~(1u << at);
+            led->votes[slot] &= (uint8_t)~(1u << at);
         }
     }
 }

@@ -12,8 +12,8 @@ enum {
     RECONNECT_MAX_MS = 200,
 };
 
-_Static_assert(RECONNECTED_MS == UNACKED_MS + CONNECT_MS + RECONNECT_MAX_MS,
-               "a connection closes, and one attempt fails");
+static_assert(RECONNECTED_MS == UNACKED_MS + CONNECT_MS + RECONNECT_MAX_MS,
+              "a connection closes, and one attempt fails");
 
 void connections_init(struct sim_connections *connections, struct machines *machines)
 {

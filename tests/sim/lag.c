@@ -7,8 +7,8 @@
 
 #include "base/alloc.h"
 
-_Static_assert((int)PROCESSES_MAX <= (int)PAXOS_MEMBERS_MAX,
-               "own_ms has room for a double");
+static_assert((int)PROCESSES_MAX <= (int)PAXOS_MEMBERS_MAX,
+              "own_ms has room for a double");
 
 void lag_note_acked(struct world *world, uint64_t revision)
 {

@@ -6,7 +6,6 @@
 #ifndef CONSENS_TESTS_SIM_MEMBERS_H
 #define CONSENS_TESTS_SIM_MEMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct world;

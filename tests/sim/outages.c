@@ -44,7 +44,7 @@ enum fault {
     FAULTS,
 };
 
-_Static_assert((int)FAULTS <= (int)STATS_FAULTS_MAX, "each one is counted");
+static_assert((int)FAULTS <= (int)STATS_FAULTS_MAX, "each one is counted");
 
 const char *outages_name(uint32_t fault)
 {

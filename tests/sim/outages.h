@@ -6,7 +6,6 @@
 #ifndef CONSENS_TESTS_SIM_OUTAGES_H
 #define CONSENS_TESTS_SIM_OUTAGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct world;

@@ -6,7 +6,6 @@
 #ifndef CONSENS_TESTS_SIM_SLOW_LINKS_H
 #define CONSENS_TESTS_SIM_SLOW_LINKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct world;

@@ -6,7 +6,6 @@
 #ifndef CONSENS_TESTS_SIM_STARTS_H
 #define CONSENS_TESTS_SIM_STARTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct world;

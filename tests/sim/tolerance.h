@@ -6,7 +6,6 @@
 #ifndef CONSENS_TESTS_SIM_TOLERANCE_H
 #define CONSENS_TESTS_SIM_TOLERANCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TOLERANCE_SIGHTS(X)                                                              \

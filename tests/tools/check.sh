@@ -83,8 +83,8 @@ tier_check_full() {
 # step in two when it takes more than half of its 20 minutes on two idle cores.
 tier_check_release() {
     local piece pieces=12
-    local with_dist=(sh -c 'make --no-print-directory dist && exec "$@"' -)
-    local with_dist13=(sh -c 'tests/deploy/systems/root.sh debian13 --online make dist ARCHES=amd64 &&
+    local debian13=(tests/deploy/systems/root.sh debian13 --online)
+    local with_dist=(sh -c "${debian13[*]}"' make dist &&
         BUILT=build/debian13/home/tester/consens/build exec "$@"' -)
     be_strict
     prerequisite build "${locked[@]}" programs explorers released
@@ -175,8 +175,8 @@ tier_check_release() {
     step refusals counts env ROWS='*' bash tests/system/neighbors/refusals.sh
 
     step dist-archives counts "${with_dist[@]}" tests/deploy/dist_archives.sh
-    step dist-again-amd64 counts "${with_dist[@]}" tests/deploy/dist_again.sh amd64
-    step dist-again-arm64 counts "${with_dist[@]}" tests/deploy/dist_again.sh arm64
+    step dist-again-amd64 counts "${with_dist[@]}" "${debian13[@]}" sudo tests/deploy/dist_again.sh amd64
+    step dist-again-arm64 counts "${with_dist[@]}" "${debian13[@]}" sudo tests/deploy/dist_again.sh arm64
     step dist-hosts counts "${with_dist[@]}" tests/deploy/dist_hosts.sh
     step dist-old-kernel counts "${with_dist[@]}" tests/deploy/dist_old_kernel.sh
     step dist-arm64 counts "${with_dist[@]}" tests/deploy/dist_arm64.sh
@@ -185,8 +185,8 @@ tier_check_release() {
     step dist-system-full counts "${with_dist[@]}" tests/deploy/dist_system.sh system-full
     step dist-system-slow counts "${with_dist[@]}" tests/deploy/dist_system.sh system-slow
 
-    step build-arm64 counts tests/tools/cross.sh
-    step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
+    step build-arm64 counts "${debian13[@]}" sh -c 'config/deps.sh run check arm64 && tests/tools/cross.sh'
+    step build-clang plain "${make[@]}" CC="$(command -v clang-22 || echo clang)" VARIANT=debug program
     step build-deb counts tests/deploy/packages/build.sh
     step upgrade-deb counts tests/deploy/packages/upgrade.sh
     for piece in package timer swap compose memory power kubelet; do
@@ -197,9 +197,6 @@ tier_check_release() {
     step newest-compilers counts tests/deploy/systems/compilers.sh
     step one-core counts env CORES=1 tests/deploy/systems/readme.sh debian13
     step laptop counts tests/deploy/systems/laptop.sh
-    step debian13-dist counts "${with_dist13[@]}" tests/deploy/dist_archives.sh amd64
-    step debian13-dist-hosts counts "${with_dist13[@]}" tests/deploy/dist_hosts.sh
-    step debian13-dist-old-kernel counts "${with_dist13[@]}" tests/deploy/dist_old_kernel.sh
     step clang-tidy plain "${make[@]}" clang-tidy
     step cppcheck plain "${make[@]}" cppcheck
 

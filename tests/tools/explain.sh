@@ -50,7 +50,7 @@ goal() {
     build/*/tests/*/test_*)
         variant=${program#build/} variant=${variant%%/*}
         printf unit
-        [[ $variant != clang-* ]] || printf ' CC=clang'
+        [[ $variant != clang-* ]] || printf ' CC=clang-22'
         [ "${variant#clang-}" = release ] || printf ' VARIANT=%s' "${variant#clang-}"
         echo " ONLY=${program##*/test_}"
         ;;

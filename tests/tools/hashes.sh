@@ -12,7 +12,7 @@ builds=(release clang-debug)
 running=0
 for build in "${builds[@]}"; do
     compiler=gcc
-    case $build in clang-*) compiler=clang ;; esac
+    case $build in clang-*) compiler=$(command -v clang-22 || echo clang) ;; esac
     if ! make --no-print-directory -j"$jobs" CC=$compiler VARIANT="${build#clang-}" \
         "build/$build/sim" >"$logs/make" 2>&1; then
         tail -n 20 "$logs/make"

@@ -23,14 +23,13 @@ scripts() {
     done
 }
 
-# One file a process: version 14 mistakes va_lists when it reads several in one. The analyzer looks
-# at LINT_STATES states of a function; its own default, 225000, takes five times as long and gets to
+# The analyzer looks at LINT_STATES states of a function; its own default, 225000, takes five times as long and gets to
 # no more blocks of the code. LINT_STATES=0 turns the analyzer off, and leaves the other checks.
 tidy_one() {
     local out probes=() checks=()
     [ "${LINT_STATES:-}" != 0 ] || checks=('--checks=-clang-analyzer-*')
     [[ $1 == tests/sim/* ]] && probes=(-DPROBES)
-    out=$("$tidy" --quiet "${checks[@]}" --header-filter="$headers" "$1" -- -std=c11 "${probes[@]}" \
+    out=$("$tidy" --quiet "${checks[@]}" --header-filter="$headers" "$1" -- -std=c23 "${probes[@]}" \
         -Xclang -analyzer-config -Xclang max-nodes="${LINT_STATES:-30000}" \
         -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I. -isystem build/generated 2>&1) && return
     printf '%s\n' "$out"
@@ -40,7 +39,7 @@ tidy_one() {
 case $language in
 c)
     [ ${#files[@]} -gt 0 ] || mapfile -t files < <(sources -name '*.c')
-    tidy=${CLANG_TIDY:-$(command -v clang-tidy-14 || echo clang-tidy)}
+    tidy=${CLANG_TIDY:-$(command -v clang-tidy-22 || echo clang-tidy)}
     headers="(^|/)($(sources -name '*.h' | paste -sd '|'))\$"
     export tidy headers
     export -f tidy_one

@@ -183,7 +183,7 @@ static void the_directory_stays_and_its_names_lead_through_one_link(void **state
 /* The union of the events since the last call. */
 static uint32_t take_events(int watcher)
 {
-    _Alignas(struct inotify_event) char bytes[4096];
+    alignas(struct inotify_event) char bytes[4096];
     uint32_t mask = 0;
     ssize_t count = 0;
     while ((count = read(watcher, bytes, sizeof bytes)) > 0) {

@@ -72,11 +72,7 @@ static void tell(enum watch_event event, uint64_t revision, struct response_item
     {                                                                                    \
         .key = view_of_text(name), .reason = (why)                                       \
     }
-#define NOTHING                                                                          \
-    (struct response_item)                                                               \
-    {                                                                                    \
-        .version = 0                                                                     \
-    }
+#define NOTHING (struct response_item){.version = 0}
 
 /* Runs `consens WORDS... --endpoints NODE -- COMMAND...`. It asks for the keys first, of which
  * there are a1 and a2 at revision 5. */

@@ -369,10 +369,7 @@ struct told { // what is packed for the answer of that name
 #define AT(now, item, first, writes)                                                     \
     .revision = (now), .result.item_revision = (item),                                   \
     .result.created_revision = (first), .result.version = (writes)
-#define BYTES(text)                                                                      \
-    {                                                                                    \
-        (const uint8_t *)(text), sizeof(text) - 1                                        \
-    }
+#define BYTES(text) {(const uint8_t *)(text), sizeof(text) - 1}
 
 #define ITEM                                                                             \
     "\x97\xc4\x01"                                                                       \

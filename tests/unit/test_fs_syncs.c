@@ -18,7 +18,7 @@ static void count_sync(void *context)
 static void each_kind_of_sync_is_announced_and_a_plain_write_is_not(void **state)
 {
     (void)state;
-    static _Alignas(FILES_ALIGN_BYTES) uint8_t page[FILES_ALIGN_BYTES];
+    static alignas(FILES_ALIGN_BYTES) uint8_t page[FILES_ALIGN_BYTES];
     char path[] = "build/syncs.XXXXXX";
     char error[256];
     struct files files;

@@ -13,11 +13,8 @@ struct row {
     size_t key_bytes;
     const char *path;
 };
-#define ROW(key, path)                                                                   \
-    {                                                                                    \
-        key, sizeof(key) - 1, path                                                       \
-    }
-#define ROWS(rows) (sizeof(rows) / sizeof((rows)[0]))
+#define ROW(key, path) {key, sizeof(key) - 1, path}
+#define ROWS(rows)     (sizeof(rows) / sizeof((rows)[0]))
 
 static void expect(const struct row *row,
                    void (*put)(struct cs_buffer *out, struct cs_view key))

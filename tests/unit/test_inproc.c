@@ -119,7 +119,7 @@ static void *echo(void *port)
 
 /* ---- the worker's end -------------------------------------------------------------- */
 
-static _Thread_local int client_poll = -1; // stays open
+static thread_local int client_poll = -1; // stays open
 
 static struct inproc *open_client(void)
 {

@@ -104,10 +104,7 @@ static void reload(void)
 
 // In order. A further key lies between two bounds, unless one is the successor of the other.
 static const struct cs_view KEYS[] = {
-#define K(text)                                                                          \
-    {                                                                                    \
-        (const uint8_t *)(text), sizeof(text) - 1                                        \
-    }
+#define K(text) {(const uint8_t *)(text), sizeof(text) - 1}
     K("\0"),   K("\1"), K("a"), K("a\0"), K("a\1"), K("aa"), K("aa\0"), K("ab"),
     K("ab\0"), K("ac"), K("b"), K("b\0"), K("ba"),  K("c"),  K("c\0"),  K("d")};
 static const uint32_t BOUNDS[] = {0, 2, 3, 5, 7, 10, 13};

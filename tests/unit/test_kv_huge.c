@@ -7,7 +7,6 @@
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -17,7 +16,7 @@
 
 enum { THREADS = 3, PAGES = 20, ATTEMPTS = 1000 };
 
-static _Thread_local uint32_t made_count; // huge pages that this thread has asked for
+static thread_local uint32_t made_count; // huge pages that this thread has asked for
 
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): libc's names are reserved
 int madvise(void *start, size_t bytes, int advice)

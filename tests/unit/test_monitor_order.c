@@ -215,7 +215,7 @@ static void accept_to_a_stranger(struct told *step)
 static void a_leader_may_send_accepts_and_then_take_over(void **state)
 {
     (void)state;
-    void (*const falsehoods[])(struct told * step) = {
+    void (*const falsehoods[])(struct told *step) = {
         NULL, accept_afterwards, accept_of_the_new_ballot, accept_to_a_stranger};
     for (size_t i = 0; i < sizeof falsehoods / sizeof falsehoods[0]; i++) {
         struct under_test test;

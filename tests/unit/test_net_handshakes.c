@@ -303,7 +303,7 @@ static int set_up_pool(void **state)
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, set_up, tear_down),                            \
     {                                                                                    \
-#name "_with_a_pool", name, set_up_pool, tear_down, NULL                         \
+        #name "_with_a_pool", name, set_up_pool, tear_down, NULL                         \
     }
 
 int main(void)

@@ -6,7 +6,6 @@
 
 #include <pthread.h>
 #include <setjmp.h>
-#include <stdalign.h>
 #include <stdarg.h>
 
 #include <cmocka.h>

@@ -29,9 +29,9 @@ static uint64_t order_of(const struct wire_rank *rank)
 static struct start_plan
 decide(const struct wire_rank *all, uint32_t own, uint32_t *out_best)
 {
-    struct start start = {
-        .facts =
-            {[FILES_PENDING] = true, [DISK_RESTORED] = true, [SWAP_IMPORTED] = true}};
+    struct start start = {.facts = {[FILES_PENDING] = true,
+                                    [DISK_RESTORED] = true,
+                                    [SWAP_IMPORTED] = true}};
     *out_best = swap_compare(all, COUNT, (1u << COUNT) - 1, own, start.facts);
     return start_step(&start, START_RUNNING, 1);
 }

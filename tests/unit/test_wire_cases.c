@@ -11,14 +11,8 @@
 
 #include <cmocka.h>
 
-#define BYTES(text)                                                                      \
-    {                                                                                    \
-        (const uint8_t *)(text), sizeof(text) - 1                                        \
-    }
-#define NONE                                                                             \
-    {                                                                                    \
-        NULL, 0                                                                          \
-    }
+#define BYTES(text) {(const uint8_t *)(text), sizeof(text) - 1}
+#define NONE        {NULL, 0}
 
 static struct branches_storage room;
 static struct branches unpacked;

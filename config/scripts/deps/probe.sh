@@ -1,7 +1,7 @@
 # probe.sh: looks for the rows of needs.txt by using them as the build does. config/deps.sh sources it.
 # shellcheck shell=sh disable=SC2154,SC2034 # the variables belong to deps.sh
 python=/usr/bin/python3 # the tests name this one, because it has the distribution's modules
-oldest_gcc=11
+oldest_gcc=${OLDEST_GCC:-16} # the image and the static archives take Debian's own compiler
 proto=src/etcd/proto/etcd.proto
 
 # Prints `KIND WHAT OLDEST PACKAGE NAME` for each row of the purposes $1, with the package of this system's family.

@@ -53,7 +53,7 @@ static void restore_terminal(void)
     keys.has_terminal = false;
 }
 
-static _Noreturn void quit(void)
+[[noreturn]] static void quit(void)
 {
     restore_terminal();
     (void)pthread_sigmask(SIG_UNBLOCK, &keys.signals, NULL);

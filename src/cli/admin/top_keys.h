@@ -7,8 +7,6 @@
 #ifndef CONSENS_CLI_ADMIN_TOP_KEYS_H
 #define CONSENS_CLI_ADMIN_TOP_KEYS_H
 
-#include <stdbool.h>
-
 /* From now on q ends the process with CLI_OK. False: stdin is no terminal, or the thread cannot be
  * started, and nothing has changed. All other threads must block all signals. */
 bool top_keys_open(void);

@@ -59,7 +59,7 @@ void dev_node_fini(struct dev_node *node)
     buffer_fini(&node->line);
 }
 
-static _Noreturn void
+[[noreturn]] static void
 run_child(struct dev_node *node, pid_t parent, int output, const sigset_t *mask)
 {
     int null_input = open("/dev/null", O_RDONLY | O_CLOEXEC);

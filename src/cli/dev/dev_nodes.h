@@ -15,7 +15,6 @@
 #include "config/settings.h"
 
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 enum {

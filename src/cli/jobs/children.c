@@ -115,7 +115,7 @@ static int exec_command(char *const *argv)
 }
 
 /* Another thread may have held a lock at the fork, so only lock-free calls are allowed here. */
-static _Noreturn void
+[[noreturn]] static void
 exec_child(const struct child *child, char **environment, pid_t parent)
 {
     if (child->dies_with_parent &&

@@ -7,7 +7,6 @@
 #define CONSENS_CLI_JOBS_CHILDREN_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -26,7 +25,7 @@ struct child {
  * prints the error and exits with 127 (not found) or 126, as in a shell. */
 pid_t child_start(const struct child *child);
 /* Replaces this process by the command, or fails as the child of child_start() does. */
-_Noreturn void child_become(const struct child *child);
+[[noreturn]] void child_become(const struct child *child);
 /* Returns an in-memory file with these bytes, for `input`, or -1. The caller closes it. */
 int child_input(const void *data, size_t bytes);
 /* Waits for the child. Returns its exit code, or 128 + the signal that killed it. */

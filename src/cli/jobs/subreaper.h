@@ -42,8 +42,8 @@ struct subreaper_report {
 
 /* Starts the command, and exits with 0 when no descendant is left, or only survivors and no parent.
  * The caller must have blocked all signals. */
-void subreaper_run(const struct child *child,
-                   int parent,
-                   const struct subreaper_request *deadline) __attribute__((noreturn));
+[[noreturn]] void subreaper_run(const struct child *child,
+                                int parent,
+                                const struct subreaper_request *deadline);
 
 #endif

@@ -76,7 +76,7 @@ static consens_request_t *read_txn(const struct remote *remote, struct cs_view t
     struct branches branches;
     char reason[IN_JSON_REASON_BYTES] = "";
     consens_request_t *request = NULL;
-    _Static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
+    static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
     if (in_json_read(text, &packed, reason) &&
         txn_unpack(view_of_buffer(&packed), storage, &branches, reason)) {
         request = check_keys(remote, &branches) ? build(remote, &branches) : NULL;

@@ -1,7 +1,6 @@
 /* advice.c - chooses the advice for a command that was given no endpoint. */
 #include "cli/remote/advice.h"
 
-#include <stdbool.h>
 #include <unistd.h>
 
 #define DEV_FILE "./consens-dev/consens.cfg"

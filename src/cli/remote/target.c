@@ -29,7 +29,7 @@ enum {
     TOKEN_FILE_BYTES_MAX = 4096,
 };
 
-_Static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path fits");
+static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path fits");
 
 /* ---- options and variables --------------------------------------------------------- */
 
@@ -491,7 +491,7 @@ static bool asks_for_password(const char *command, struct target_options *option
     }
     consens_request_t *request =
         request_of(is_root ? OP_AUTH_READ : OP_PERMIT, "", 0, NULL, 0);
-    _Static_assert(AUTH_GET_STATUS == 0, "the request needs no amount");
+    static_assert(AUTH_GET_STATUS == 0, "the request needs no amount");
     consens_future_t *future = consens_send(client, request);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_enabled = is_root ? answer->code == CONSENS_OK && answer->value_bytes > 0 &&

@@ -7,7 +7,6 @@
 #ifndef CONSENS_CONFIG_ETCD_AS_ETCD_H
 #define CONSENS_CONFIG_ETCD_AS_ETCD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define AS_ETCD_VERSION "3.6.14" // etcd/api/etcd.h says why

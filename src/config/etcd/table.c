@@ -218,7 +218,7 @@ const struct log_term AS_ETCD_GLOSSARY[] = {
 };
 
 enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
-_Static_assert(ROW_COUNT <= (int)AS_ETCD_ROWS_MAX, "each row has a value");
+static_assert(ROW_COUNT <= (int)AS_ETCD_ROWS_MAX, "each row has a value");
 
 size_t as_etcd_row_count(void)
 {

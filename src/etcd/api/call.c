@@ -12,7 +12,6 @@
 #include "limits/memory.h"
 #include "limits/resources.h"
 
-#include <stdalign.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

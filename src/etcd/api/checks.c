@@ -7,9 +7,9 @@
 #include "base/extremes.h"
 #include "etcd/api/duplicates.h"
 
-_Static_assert(LIMIT_KEY_BYTES == 8192 && LIMIT_GUARDED_PARTS == 4096 &&
-                   LIMIT_ETCD_TXN_DEPTH == 128,
-               "as in the messages");
+static_assert(LIMIT_KEY_BYTES == 8192 && LIMIT_GUARDED_PARTS == 4096 &&
+                  LIMIT_ETCD_TXN_DEPTH == 128,
+              "as in the messages");
 
 struct failure checks_range(const Pb__RangeRequest *range)
 {

@@ -17,8 +17,8 @@ enum {
     BUFFERS_BYTES = 9 * MIB,
 };
 
-_Static_assert(SNAPSHOT_CHUNK_BYTES_MAX + FILES_ALIGN_BYTES < 1 << OFFSET_BITS,
-               "a place holds any offset");
+static_assert(SNAPSHOT_CHUNK_BYTES_MAX + FILES_ALIGN_BYTES < 1 << OFFSET_BITS,
+              "a place holds any offset");
 
 bool backup_reader_open(struct backup_reader *backup)
 {

@@ -248,10 +248,9 @@ size_t etcd_pack_role(const struct role *role, uint8_t *out)
     size_t at = put_text(out, 0, ROLE_NAME, role->name);
     for (uint32_t i = 0; i < role->permission_count; i++) {
         const struct permission *permission = &role->permissions[i];
-        const struct fields fields = {
-            .numbers = {[PERMISSION_TYPE] = permission->type},
-            .texts =
-                {[PERMISSION_KEY] = permission->key, [PERMISSION_END] = permission->end}};
+        const struct fields fields = {.numbers = {[PERMISSION_TYPE] = permission->type},
+                                      .texts = {[PERMISSION_KEY] = permission->key,
+                                                [PERMISSION_END] = permission->end}};
         at = put_message(out, at, ROLE_PERMISSION, &fields);
     }
     return at;

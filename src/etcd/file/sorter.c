@@ -17,7 +17,7 @@
 
 enum { SIZE_BITS = 64 - BACKUP_READER_PLACE_BITS, CAPACITY_MIN = 8, MS_PER_S = 1000 };
 
-_Static_assert(sizeof(struct row) == 24, "README.md gives this size");
+static_assert(sizeof(struct row) == 24, "README.md gives this size");
 
 static uint64_t place_of(const struct row *row)
 {

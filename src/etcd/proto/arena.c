@@ -4,8 +4,6 @@
 #include "base/block_cache.h"
 #include "base/check.h"
 
-#include <stdalign.h>
-
 enum {
     BLOCK_BYTES_MIN = 960, // holds a typical request; blocks of this size are cached
     BLOCK_BYTES_MAX = 64 * 1024,

@@ -11,8 +11,6 @@
 
 #include "base/bytes.h"
 
-#include <stdbool.h>
-
 enum accept_type {
     ACCEPT_TEXT,
     ACCEPT_JSON,

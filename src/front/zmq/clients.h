@@ -23,7 +23,6 @@
 #include "base/stream_mux.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <bsd/sys/queue.h>

@@ -18,7 +18,6 @@
 #include "base/poll_set.h"
 #include "limits/socket_memory.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // libzmq's buffers and pipes, and the router's record of the client.

@@ -5,7 +5,7 @@
 
 enum { LENGTH_BYTES = 2 };
 
-_Static_assert(ENVELOPE_BYTES_MAX <= UINT16_MAX, "a length has two bytes");
+static_assert(ENVELOPE_BYTES_MAX <= UINT16_MAX, "a length has two bytes");
 
 static void add_frame(struct cs_buffer *out, struct cs_view frame)
 {

@@ -16,7 +16,6 @@
 #include "base/bytes.h"
 #include "handshake/inbox.h"
 
-#include <stdbool.h>
 #include <zmq.h>
 
 enum { // before the last, empty frame

@@ -22,7 +22,7 @@
 // A request's `client` is the router's number, followed by the call's handle.
 enum { HANDLE_BITS = 62 };
 #define HANDLE_MASK (((uint64_t)1 << HANDLE_BITS) - 1)
-_Static_assert(ROUTERS_MAX <= 4, "a number has two bits");
+static_assert(ROUTERS_MAX <= 4, "a number has two bits");
 
 // The least work of a request or message, so that one turn can take a full batch.
 enum { REQUEST_WORK = WORK_OF_TURN / CLIENT_BATCH_REQUESTS_MAX };

@@ -22,7 +22,7 @@ enum {
     CLOSE_LINGER_MS = 50, // for the last responses to leave
 };
 
-_Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
+static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
 
 /* False: errno says why. */
 static bool bind_tcp(struct router *router)

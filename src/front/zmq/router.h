@@ -18,7 +18,6 @@
 #include "handshake/zap.h"
 #include "wire/traffic.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,8 +18,8 @@ struct user_id {
     uint64_t serial;
 };
 
-_Static_assert(USER_ID_TEXT_BYTES == 2 * sizeof(struct user_id), "two digits a byte");
-_Static_assert((int)USER_ID_TEXT_BYTES < ZAP_USER_ID_BYTES, "it fits into a reply");
+static_assert(USER_ID_TEXT_BYTES == 2 * sizeof(struct user_id), "two digits a byte");
+static_assert((int)USER_ID_TEXT_BYTES < ZAP_USER_ID_BYTES, "it fits into a reply");
 
 void senders_set_user_id(const struct router *router, struct zap_request *request)
 {

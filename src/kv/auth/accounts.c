@@ -10,12 +10,12 @@
 
 enum { WORD_BYTES = sizeof(uint64_t) };
 
-_Static_assert(sizeof(struct stored_account) + 128 <= ACCOUNT_HEAD_BYTES &&
-                   sizeof(struct permission) + 2 * sizeof(struct key_span) <=
-                       ACCOUNT_PART_BYTES,
-               "the memory is accounted");
-_Static_assert(LIMIT_ROLE_BYTES + STATE_RECORD_HEAD_BYTES <= (int)STATE_RECORD_BYTES_MAX,
-               "a role is one record");
+static_assert(sizeof(struct stored_account) + 128 <= ACCOUNT_HEAD_BYTES &&
+                  sizeof(struct permission) + 2 * sizeof(struct key_span) <=
+                      ACCOUNT_PART_BYTES,
+              "the memory is accounted");
+static_assert(LIMIT_ROLE_BYTES + STATE_RECORD_HEAD_BYTES <= (int)STATE_RECORD_BYTES_MAX,
+              "a role is one record");
 
 static struct cs_view name_of_role(const struct stored_role *stored)
 {

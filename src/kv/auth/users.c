@@ -34,7 +34,7 @@ struct stored {
     uint8_t fields[];
 };
 
-_Static_assert(sizeof(struct stored) <= HEAD_BYTES, "the memory is accounted");
+static_assert(sizeof(struct stored) <= HEAD_BYTES, "the memory is accounted");
 
 static struct cs_view key_of(const struct user_link *link)
 {

@@ -16,9 +16,9 @@ enum {
     RECENT_BLOCKS = 8,         // are searched first
 };
 
-_Static_assert(LIMIT_VALUE_BYTES < 1 << 24 && LIMIT_KEY_BYTES < 1 << 16 &&
-                   CHANGE_REASONS <= 1 << 2,
-               "the fields of a header hold any");
+static_assert(LIMIT_VALUE_BYTES < 1 << 24 && LIMIT_KEY_BYTES < 1 << 16 &&
+                  CHANGE_REASONS <= 1 << 2,
+              "the fields of a header hold any");
 
 void history_init(struct history *history, struct items *items)
 {

@@ -55,9 +55,9 @@ enum {
     RELEASED_BYTES_PER_WORK = 512,
 };
 
-_Static_assert(SMALL_CLASSES + FIRST_CLASSES + (SLAB_SIZES - 1) * LATER_CLASSES ==
-                   CELLS_CLASSES,
-               "shape_of()");
+static_assert(SMALL_CLASSES + FIRST_CLASSES + (SLAB_SIZES - 1) * LATER_CLASSES ==
+                  CELLS_CLASSES,
+              "shape_of()");
 
 /* ---- sizes --------------------------------------------------------------------------- */
 

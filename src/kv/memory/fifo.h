@@ -7,7 +7,6 @@
 #ifndef CONSENS_KV_MEMORY_FIFO_H
 #define CONSENS_KV_MEMORY_FIFO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

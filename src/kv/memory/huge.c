@@ -13,7 +13,7 @@ static atomic_bool has_ordered;   // next_page is there, or a thread prepares it
 
 void *huge_allocate(size_t bytes)
 {
-    size_t alignment = bytes < HUGE_PAGE_BYTES ? _Alignof(max_align_t) : HUGE_PAGE_BYTES;
+    size_t alignment = bytes < HUGE_PAGE_BYTES ? alignof(max_align_t) : HUGE_PAGE_BYTES;
     void *memory = alloc_aligned(alignment, bytes);
     if (bytes >= HUGE_PAGE_BYTES) {
         (void)madvise(memory, bytes, MADV_HUGEPAGE);

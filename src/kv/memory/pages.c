@@ -41,9 +41,9 @@ struct spare_run {
     LIST_ENTRY(spare_run) links;
 };
 
-_Static_assert(sizeof(struct run) == PAGES_HEAD_BYTES, "the caller's bytes follow");
-_Static_assert((int)PAGES_RUN_BYTES_MAX == (int)REGION_BYTES, "a region holds any run");
-_Static_assert(REGION_BYTES / PAGES_RUN_BYTES_MIN <= 32, "absent_mask");
+static_assert(sizeof(struct run) == PAGES_HEAD_BYTES, "the caller's bytes follow");
+static_assert((int)PAGES_RUN_BYTES_MAX == (int)REGION_BYTES, "a region holds any run");
+static_assert(REGION_BYTES / PAGES_RUN_BYTES_MIN <= 32, "absent_mask");
 
 static size_t run_bytes(uint32_t size)
 {

@@ -10,7 +10,6 @@
 #define CONSENS_KV_MEMORY_PAGES_H
 
 #include <bsd/sys/queue.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

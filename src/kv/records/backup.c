@@ -11,8 +11,8 @@
 
 enum { LEVEL_RECORD_BYTES = STATE_RECORD_HEAD_BYTES + sizeof(uint64_t) };
 
-_Static_assert(LOGIN_KEY_BYTES % LEVEL_RECORD_BYTES == 0, "levels fill the key's place");
-_Static_assert(LEVEL_OWN == 7, "kv_backup_level() knows the records of each level");
+static_assert(LOGIN_KEY_BYTES % LEVEL_RECORD_BYTES == 0, "levels fill the key's place");
+static_assert(LEVEL_OWN == 7, "kv_backup_level() knows the records of each level");
 
 /*
  * The level that a backup states: that of release 0.5.0, unless the state needs newer records. A

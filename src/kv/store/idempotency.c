@@ -36,7 +36,7 @@ enum word {
     WORDS,
 };
 
-_Static_assert(LIMIT_ONCE_KEY_BYTES <= UINT8_MAX && USERS_ID_BITS <= 56, "WORD_KEY");
+static_assert(LIMIT_ONCE_KEY_BYTES <= UINT8_MAX && USERS_ID_BITS <= 56, "WORD_KEY");
 
 struct entry {
     RB_ENTRY(entry) links;
@@ -402,8 +402,8 @@ void idempotency_note_erasure(struct idempotency *table, uint64_t time_ms)
     if (last != NULL && user_of(last) == ERASURE_USER) {
         remove_entry(table, last);
     }
-    const uint64_t words[WORDS] =
-        {[WORD_TIME] = time_ms, [WORD_KEY] = ERASURE_USER << 8 | 1};
+    const uint64_t words[WORDS] = {[WORD_TIME] = time_ms,
+                                   [WORD_KEY] = ERASURE_USER << 8 | 1};
     (void)add(table, words, view_of_text("e"), view_of(NULL, 0));
 }
 

@@ -25,11 +25,11 @@ enum {
     VERY_LARGE_BYTES = 16 * 1024, // a larger value is not moved for its first TTL
 };
 
-_Static_assert(LIMIT_VALUE_BYTES <= UINT32_MAX, "value_bytes holds any");
-_Static_assert(LIMIT_VALUE_BYTES + LIMIT_KEY_BYTES + LARGE_BYTES <= CELLS_BYTES_MAX,
-               "a cell holds any item");
-_Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX, "key_bytes holds any");
-_Static_assert(ITEM_HEAD_BYTES == 64 || sizeof(void *) != 8, "as in every release");
+static_assert(LIMIT_VALUE_BYTES <= UINT32_MAX, "value_bytes holds any");
+static_assert(LIMIT_VALUE_BYTES + LIMIT_KEY_BYTES + LARGE_BYTES <= CELLS_BYTES_MAX,
+              "a cell holds any item");
+static_assert(LIMIT_KEY_BYTES <= UINT16_MAX, "key_bytes holds any");
+static_assert(ITEM_HEAD_BYTES == 64 || sizeof(void *) != 8, "as in every release");
 
 void items_init(struct items *items)
 {

@@ -80,7 +80,7 @@ bool guards_reduce(const struct kv *kv, struct reduction *reduction, uint64_t *v
 uint64_t guards_growth(const struct kv *kv, const struct branches *branches)
 {
     // Of the branches that depend on each one, if it fails and if it holds. [0]: of all.
-    uint64_t(*sums)[2] = alloc_zeroed((size_t)branches->count + 1, sizeof *sums);
+    uint64_t (*sums)[2] = alloc_zeroed((size_t)branches->count + 1, sizeof *sums);
     const struct operation *operation =
         branches->operations + branches->total.operation_count;
     for (uint32_t i = branches->count; i > 0; i--) {

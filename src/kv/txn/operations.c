@@ -7,6 +7,7 @@
 #include "wire/client_response.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 enum { NUMBER_BYTES_MAX = 20 }; // a sign and 19 digits
@@ -44,8 +45,7 @@ add_amount(const struct item *item, const struct operation *operation, int64_t *
     if (item != NULL && !operation_read_number(item_value(item), &number)) {
         return REASON_NO_NUMBER;
     }
-    return __builtin_add_overflow(number, operation->amount, out_sum) ? REASON_OVERFLOW
-                                                                      : REASON_NONE;
+    return ckd_add(out_sum, number, operation->amount) ? REASON_OVERFLOW : REASON_NONE;
 }
 
 /* ---- the columns `check` and `size` of the table (api/ops.h) ------------------------- */

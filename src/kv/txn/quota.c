@@ -4,7 +4,7 @@
 #include "base/work.h"
 #include "kv/txn/operations.h"
 
-_Static_assert(LIMIT_OWNED_KEYS <= LIMIT_CLEARED_KEYS, "each owner can be deleted");
+static_assert(LIMIT_OWNED_KEYS <= LIMIT_CLEARED_KEYS, "each owner can be deleted");
 
 struct gain { // of an owner that is near its limit
     const struct owner *owner;

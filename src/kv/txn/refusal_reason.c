@@ -3,11 +3,11 @@
 #include "base/check.h"
 #include "base/limits.h"
 
-_Static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000 &&
-                   LIMIT_VISITED_KEYS == 100000 && LIMIT_READ_BYTES == 8 * 1024 * 1024 &&
-                   LIMIT_VALUE_BYTES == 1536 * 1024 && LIMIT_USERS == 4096 &&
-                   LIMIT_USERS_TEXT_BYTES == 512 * 1024,
-               "in the texts");
+static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000 &&
+                  LIMIT_VISITED_KEYS == 100000 && LIMIT_READ_BYTES == 8 * 1024 * 1024 &&
+                  LIMIT_VALUE_BYTES == 1536 * 1024 && LIMIT_USERS == 4096 &&
+                  LIMIT_USERS_TEXT_BYTES == 512 * 1024,
+              "in the texts");
 
 static const struct {
     enum cs_status status;

@@ -10,7 +10,7 @@
 
 enum { SUFFIX_BYTES = 5 }; // "-0001"
 
-_Static_assert(LIMIT_CASE_PARTS <= 10000, "a suffix has four digits");
+static_assert(LIMIT_CASE_PARTS <= 10000, "a suffix has four digits");
 
 /* The number of the prefix's last sequential key; 0: there is none. */
 static uint64_t find_highest(const struct kv *kv, struct cs_view prefix)

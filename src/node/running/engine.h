@@ -13,7 +13,6 @@
 #include "config/settings.h"
 #include "start/reasons.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct engine;

@@ -6,9 +6,8 @@
 #include "node/running/routers.h"
 #include "node/starting/boot.h"
 
-_Static_assert((int)SECRETS_MAX <= (int)SERVICE_ROOTS_MAX, "a root token for each");
-_Static_assert((int)SECRET_FINGERPRINT_BYTES <= (int)NODE_STATS_FINGERPRINT_BYTES,
-               "fits");
+static_assert((int)SECRETS_MAX <= (int)SERVICE_ROOTS_MAX, "a root token for each");
+static_assert((int)SECRET_FINGERPRINT_BYTES <= (int)NODE_STATS_FINGERPRINT_BYTES, "fits");
 
 static void set_roots(struct service *service, const struct secrets *secrets)
 {

@@ -11,7 +11,6 @@
 #ifndef CONSENS_NODE_RUNNING_TRIM_H
 #define CONSENS_NODE_RUNNING_TRIM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

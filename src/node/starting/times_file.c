@@ -22,7 +22,7 @@ struct job {
     int error;
 };
 
-_Static_assert(TIMELINE_PACKED_BYTES_MAX % FILES_ALIGN_BYTES == 0, "whole pages");
+static_assert(TIMELINE_PACKED_BYTES_MAX % FILES_ALIGN_BYTES == 0, "whole pages");
 
 /* Seeds the file's digest, so that the revisions of another cluster are never loaded. */
 static uint64_t cluster_of(const struct engine *engine)

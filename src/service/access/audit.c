@@ -17,7 +17,7 @@
 
 // A line this long gets no further key. One more, escaped, must fit into a line of the log.
 enum { LINE_FULL_BYTES = 2048 };
-_Static_assert(LINE_FULL_BYTES + 4 * AUDIT_KEY_BYTES + 512 < LOG_LINE_BYTES, "fits");
+static_assert(LINE_FULL_BYTES + 4 * AUDIT_KEY_BYTES + 512 < LOG_LINE_BYTES, "fits");
 
 void audit_fini(struct audit *audit)
 {

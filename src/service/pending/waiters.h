@@ -62,9 +62,9 @@ struct waiter_lanes { // by connection; they take turns
  */
 struct waiter {
     // Every request
-    _Alignas(CACHE_LINE_BYTES) uint64_t id; // increases by one with each request
-    uint64_t client;                        // as given to service_on_request()
-    uint64_t ticket;                        // the client's id of the request
+    alignas(CACHE_LINE_BYTES) uint64_t id; // increases by one with each request
+    uint64_t client;                       // as given to service_on_request()
+    uint64_t ticket;                       // the client's id of the request
     struct identity identity;
     struct audit_entry *audit_entry; // audit_begin(); NULL: the request is not logged
     struct write_item *item;         // writes

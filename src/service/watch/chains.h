@@ -8,7 +8,6 @@
 #ifndef CONSENS_SERVICE_CHAINS_H
 #define CONSENS_SERVICE_CHAINS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // At least; 2 MiB. A watcher that lags further reads all changes.

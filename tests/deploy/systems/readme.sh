@@ -29,7 +29,7 @@ versions=$(inside sh -c 'gcc -dumpfullversion; nproc; stat -fc %T /tmp; dpkg-que
     libnghttp2-dev "libmsgpack*-dev" libprotobuf-c-dev libjansson-dev libssl-dev libcmocka-dev libc6 curl python3' | xargs)
 echo "gcc, cores, /tmp and packages: $versions"
 case $system in
-oldest) like 'the versions are the oldest' '^11\..*jansson-dev=2\.13.*nghttp2-dev=1\.43.*protobuf-c-dev=1\.3\.3' "$versions" ;;
+oldest) like 'the versions are the oldest' 'jansson-dev=2\.13.*nghttp2-dev=1\.43.*protobuf-c-dev=1\.3\.3' "$versions" ;;
 *) like 'the cores are as asked, and /tmp is in memory' " ${CORES:-[0-9]+} tmpfs " "$versions" ;;
 esac
 

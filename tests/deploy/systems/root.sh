@@ -20,7 +20,7 @@ Package: *
 Pin: release n=bookworm
 Pin-Priority: 100
 
-Package: src:glibc src:gcc-11 src:gcc-12 src:binutils src:civetweb openssl libssl-dev libzstd1 libgmp10
+Package: src:glibc src:gcc-12 src:binutils src:civetweb openssl libssl-dev libzstd1 libgmp10
 Pin: release n=bookworm
 Pin-Priority: 900
 END
@@ -41,7 +41,7 @@ bootstrap() {
     # The index of unstable expires within a week, and a mirror may be a snapshot. Its signature is still verified.
     http_proxy=$proxy mmdebstrap --quiet --variant=apt --include=make,sudo,passwd \
         --aptopt='Acquire::Check-Valid-Until "false"' "${options[@]}"
-    [ "$system" != oldest ] || add_gcc_11 "$mirror"
+    [ "$system" != oldest ] || add_debian_12 "$mirror"
     as_root useradd --create-home --shell /bin/bash tester
     echo 'Defaults env_keep += http_proxy
 tester ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/tester"
@@ -49,7 +49,7 @@ tester ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/tester"
 }
 
 # Debian 12's linker asks for Jansson 2.14, but works with 2.13. An empty package satisfies it.
-add_gcc_11() { # MIRROR
+add_debian_12() { # MIRROR
     mkdir -p "$root/root/jansson/DEBIAN"
     printf '%s\n' 'Package: jansson-for-binutils' 'Version: 1' 'Architecture: all' 'Provides: libjansson4 (= 2.14)' \
         'Maintainer: nobody' 'Description: empty' >"$root/root/jansson/DEBIAN/control"
@@ -57,9 +57,20 @@ add_gcc_11() { # MIRROR
     echo "deb $1 bookworm main" >>"$root/etc/apt/sources.list"
     prefer_debian_11 >"$root/etc/apt/preferences"
     as_root apt-get -qq update
-    as_root apt-get -qq --no-install-recommends install gcc-11 libc6-dev libjansson4/bullseye &>"$root/gcc.log" ||
+    as_root apt-get -qq --no-install-recommends install binutils libc6-dev libjansson4/bullseye &>"$root/gcc.log" ||
         { cat "$root/gcc.log" && false; }
-    ln -s gcc-11 "$root/usr/bin/gcc"
+    copy_gcc
+}
+
+# Neither suite has a compiler for C23. This machine's needs a prefix of its own, such as /opt/gcc.
+copy_gcc() {
+    local prefix
+    prefix=$(realpath "$(dirname "$(gcc -print-libgcc-file-name)")/../../../..")
+    [[ $prefix != /usr && $prefix != /usr/local ]] || { echo "root.sh: gcc is installed in $prefix, so it cannot be copied" >&2 && false; }
+    mkdir -p "$root$prefix"
+    cp -aT "$prefix" "$root$prefix"
+    printf '#!/bin/sh\nexec %s --sysroot=/ "$@"\n' "$prefix/bin/$(gcc -dumpmachine)-gcc" >"$root/usr/bin/gcc"
+    chmod 755 "$root/usr/bin/gcc"
 }
 
 as_root() {
@@ -117,7 +128,7 @@ run_inside() {
     report_cores
     report_memory
     # As after `su`, PATH has a directory that the user cannot read.
-    "${user[@]}" env -i -C $tree HOME=/home/tester USER=tester PATH=/root/bin:/usr/bin:/bin \
+    "${user[@]}" env -i -C $tree HOME=/home/tester USER=tester PATH=/root/bin:/usr/bin:/bin OLDEST_GCC=14 \
         ${proxy:+http_proxy="$proxy"} ${WERROR:+WERROR=1} "$@"
 }
 

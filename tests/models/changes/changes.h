@@ -15,7 +15,6 @@
 #ifndef CONSENS_TESTS_MODELS_CHANGES_CHANGES_H
 #define CONSENS_TESTS_MODELS_CHANGES_CHANGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib.sh"
 cd "$here/../.." || exit 1
 
-compile() { "${CC:-gcc}" -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I. -fsyntax-only "$1" 2>&1; }
+compile() { "${CC:-gcc}" -std=c23 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I. -fsyntax-only "$1" 2>&1; }
 refuses() { # FILE, a field in one of its rows, a field of another type
     is "$1 compiles" '' "$(compile "$1")"
     sed "0,/$2/s//$3/" "$1" >"$work/wrong.c"

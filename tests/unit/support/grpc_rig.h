@@ -44,7 +44,7 @@ struct etcd_link {
     TAILQ_HEAD(, etcd_call) calls;
 };
 
-static _Thread_local struct etcd_caller
+static thread_local struct etcd_caller
     fake_caller; // the last one; its pointers are not valid
 
 static struct {
