@@ -1,49 +1,22 @@
 /*
  * message.c - packs msgpack requests and unpacks their responses.
  *
- *   request  94|95|93|94 cf<id> a.<op> c4 <key> [c4|c5|c6 <value>] [81 <option>]
- *   response 98 id code revision item_revision created_revision version value|nil info|nil
+ *   request  [id, op, key, value?, {option}?]
+ *   response [id, code, revision, item_revision, created_revision, version, value|nil, info|nil]
  *
- * Requests bypass the general packer to save CPU time, which the load shares with the servers.
+ * A value is generated in its message, to save CPU time, which the load shares with the servers.
  */
 #include "loadtest/drivers/message.h"
 
 #include "wire/client_request.h"
 #include "wire/reader.h"
+#include "wire/writer.h"
 
 enum {
     RESPONSE_FIELDS = 8,
     CODE_BYTES_MAX = 64,
     REQUEST_BYTES_MAX = MESSAGE_KEY_BYTES_MAX + 64, // without its value
 };
-
-/* The put_ functions write at `to`, and return the end of what they wrote. */
-
-static uint8_t *put_big_endian(uint8_t *to, uint8_t marker, uint64_t value, size_t width)
-{
-    to[0] = marker;
-    for (size_t i = width; i > 0; i--) {
-        to[i] = (uint8_t)value;
-        value >>= 8;
-    }
-    return to + 1 + width;
-}
-
-static uint8_t *put_text(uint8_t *to, const char *text)
-{
-    uint8_t *marker = to++; // a str of at most 31 bytes
-    for (*marker = 0xa0; *text != '\0'; (*marker)++) {
-        *to++ = (uint8_t)*text++;
-    }
-    return to;
-}
-
-static uint8_t *put_bin_head(uint8_t *to, size_t bytes)
-{
-    return bytes < 0x100     ? put_big_endian(to, 0xc4, bytes, 1)
-           : bytes < 0x10000 ? put_big_endian(to, 0xc5, bytes, 2)
-                             : put_big_endian(to, 0xc6, bytes, 4);
-}
 
 size_t
 message_format_key(char out_key[MESSAGE_KEY_BYTES_MAX], const char *prefix, uint64_t key)
@@ -68,20 +41,21 @@ message_format_key(char out_key[MESSAGE_KEY_BYTES_MAX], const char *prefix, uint
 
 void message_pack_batch(struct cs_buffer *out, uint32_t count)
 {
-    (void)put_big_endian(buffer_extend(out, 3), 0xdc, count, 2);
+    writer_put_array(out, count);
 }
 
-static uint8_t *put_option(uint8_t *to, const struct driver_operation *operation)
+static void put_option(struct cs_buffer *out, const struct driver_operation *operation)
 {
-    *to++ = 0x81;
+    struct writer_map map = writer_start_map(out);
     if (operation->kind == OPERATION_LOCAL) {
-        return put_text(put_text(to, "consistency"), "local");
+        writer_put_key(&map, "consistency");
+        writer_put_word(out, "local");
+    } else if (operation->condition_revision == 0) {
+        writer_put_true(&map, "if_absent");
+    } else {
+        writer_put_number(&map, "if_revision", operation->condition_revision);
     }
-    if (operation->condition_revision == 0) {
-        return put_big_endian(put_text(to, "if_absent"), 0xc3, 0, 0); // true
-    }
-    return put_big_endian(put_text(to, "if_revision"), 0xcf,
-                          operation->condition_revision, 8);
+    writer_end_map(&map);
 }
 
 void message_pack_request(struct cs_buffer *out,
@@ -93,20 +67,21 @@ void message_pack_request(struct cs_buffer *out,
     enum operation_kind kind = operation->kind;
     bool has_value = kind == OPERATION_PUT || kind == OPERATION_CAS;
     bool has_option = kind == OPERATION_LOCAL || kind == OPERATION_CAS;
-    uint8_t *to = buffer_extend(out, (size_t)REQUEST_BYTES_MAX + operation->value_bytes);
-    *to++ = (uint8_t)(0x93 + has_value + has_option);
-    to = put_text(put_big_endian(to, 0xcf, id, 8), names[kind]);
-    size_t key_bytes = message_format_key((char *)to + 2, prefix, operation->key);
-    to = put_big_endian(to, 0xc4, key_bytes, 1) + key_bytes;
+    char key[MESSAGE_KEY_BYTES_MAX];
+    const size_t key_bytes = message_format_key(key, prefix, operation->key);
+    uint8_t *to = buffer_reserve(out, (size_t)REQUEST_BYTES_MAX + operation->value_bytes);
+    to = writer_store_u64(writer_store_array(to, 3U + has_value + has_option), id);
+    to = writer_store_word(to, view_of_text(names[kind]));
+    to = writer_store_bytes(to, view_of(key, key_bytes));
     if (has_value) {
-        to = put_bin_head(to, operation->value_bytes);
+        to = writer_store_bytes_head(to, operation->value_bytes);
         driver_write_value(to, operation->value, operation->value_bytes);
         to += operation->value_bytes;
     }
+    writer_commit(out, to);
     if (has_option) {
-        to = put_option(to, operation);
+        put_option(out, operation);
     }
-    out->bytes = (size_t)(to - out->data);
 }
 
 bool message_open(struct cs_view bytes, struct message_responses *out_responses)

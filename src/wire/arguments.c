@@ -17,8 +17,7 @@ void arguments_pack(struct cs_buffer *out, const struct command *command)
     }
     writer_commit(out, to);
     if ((row->takes & TAKES_AMOUNT) != 0) {
-        msgpack_packer packer = writer_over(out);
-        (void)msgpack_pack_int64(&packer, operation->amount);
+        writer_put_i64(out, operation->amount);
     } else if ((row->takes & TAKES_BRANCHES) != 0) { // packed already
         buffer_append(out, command->branches.data, command->branches.bytes);
     }
@@ -31,7 +30,7 @@ static uint8_t *store_value(uint8_t *to,
 {
     switch (form) {
     case FORM_FLAG:
-        return writer_store_true(to);
+        return writer_store_bool(to, true);
     case FORM_NUMBER:
     case FORM_DURATION:
         break;

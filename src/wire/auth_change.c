@@ -7,10 +7,9 @@ enum { CHANGE_FIELDS = 8 };
 
 void permission_pack(struct cs_buffer *out, const struct permission *permission)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_u64(&packer, permission->type);
-    writer_put_bytes(&packer, permission->key);
-    writer_put_bytes(&packer, permission->end);
+    writer_put_u64(out, permission->type);
+    writer_put_bytes(out, permission->key);
+    writer_put_bytes(out, permission->end);
 }
 
 struct permission permission_take(struct reader *reader)
@@ -24,13 +23,12 @@ struct permission permission_take(struct reader *reader)
 
 void auth_change_pack(struct cs_buffer *out, const struct auth_change *change)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, CHANGE_FIELDS);
-    writer_put_u64(&packer, change->action);
-    writer_put_bytes(&packer, change->user);
-    writer_put_bytes(&packer, change->role);
-    writer_put_u64(&packer, change->secret_kind);
-    writer_put_bytes(&packer, change->secret);
+    writer_put_array(out, CHANGE_FIELDS);
+    writer_put_u64(out, change->action);
+    writer_put_bytes(out, change->user);
+    writer_put_bytes(out, change->role);
+    writer_put_u64(out, change->secret_kind);
+    writer_put_bytes(out, change->secret);
     permission_pack(out, &change->permission);
 }
 

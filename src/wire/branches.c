@@ -80,74 +80,74 @@ static bool has_extras(const struct operation *operation, uint32_t takes)
 
 /* ---- packing ------------------------------------------------------------------------ */
 
-static void put_condition(msgpack_packer *packer, const struct condition *condition)
+static void put_condition(struct cs_buffer *out, const struct condition *condition)
 {
-    writer_put_array(packer, CONDITION_FIELDS + (condition->end.bytes > 0 ? 1 : 0));
-    writer_put_u64(packer, condition->what);
-    writer_put_u64(packer, condition->relation);
-    writer_put_bytes(packer, condition->key);
+    writer_put_array(out, CONDITION_FIELDS + (condition->end.bytes > 0 ? 1 : 0));
+    writer_put_u64(out, condition->what);
+    writer_put_u64(out, condition->relation);
+    writer_put_bytes(out, condition->key);
     if (condition_is_textual(condition)) {
-        writer_put_bytes(packer, condition->text);
+        writer_put_bytes(out, condition->text);
     } else {
-        writer_put_u64(packer, condition->number);
+        writer_put_u64(out, condition->number);
     }
     if (condition->end.bytes > 0) {
-        writer_put_bytes(packer, condition->end);
+        writer_put_bytes(out, condition->end);
     }
 }
 
 static void
-put_extras(msgpack_packer *packer, const struct operation *operation, uint32_t takes)
+put_extras(struct cs_buffer *out, const struct operation *operation, uint32_t takes)
 {
-    writer_put_array(packer, count_extras(takes) + (operation->ttl_left_ms != 0 ? 1 : 0));
+    writer_put_array(out, count_extras(takes) + (operation->ttl_left_ms != 0 ? 1 : 0));
     if ((takes & TAKES_END) != 0) {
-        writer_put_bytes(packer, operation->end);
+        writer_put_bytes(out, operation->end);
     }
     if ((takes & TAKES_LEASE) != 0) {
-        writer_put_u64(packer, operation->lease);
+        writer_put_u64(out, operation->lease);
     }
     if (has_flags_in_extras(takes)) {
-        writer_put_u64(packer, operation->flags);
+        writer_put_u64(out, operation->flags);
     }
     if ((takes & TAKES_PAGE) != 0) {
-        writer_put_bytes(packer, operation->listing.after);
-        writer_put_bytes(packer, operation->listing.owner);
-        writer_put_u64(packer, operation->listing.limit);
-        writer_put_u64(packer, operation->listing.delimiter);
-        writer_put_u64(packer, operation->listing.keys_only ? 1 : 0);
-        writer_put_u64(packer, operation->listing.counts ? 1 : 0);
+        writer_put_bytes(out, operation->listing.after);
+        writer_put_bytes(out, operation->listing.owner);
+        writer_put_u64(out, operation->listing.limit);
+        writer_put_u64(out, operation->listing.delimiter);
+        writer_put_u64(out, operation->listing.keys_only ? 1 : 0);
+        writer_put_u64(out, operation->listing.counts ? 1 : 0);
     }
     if (operation->ttl_left_ms != 0) {
-        writer_put_u64(packer, operation->ttl_left_ms);
+        writer_put_u64(out, operation->ttl_left_ms);
     }
 }
 
-static void put_operation(msgpack_packer *packer, const struct operation *operation)
+static void put_operation(struct cs_buffer *out, const struct operation *operation)
 {
     uint32_t takes = op_row_of(operation->number)->takes;
     bool is_extended = has_extras(operation, takes);
-    writer_put_array(packer, count_fields(takes) + (is_extended ? 1 : 0));
-    writer_put_u64(packer, operation->number);
+    writer_put_array(out, count_fields(takes) + (is_extended ? 1 : 0));
+    writer_put_u64(out, operation->number);
     if ((takes & TAKES_KEY) != 0) {
-        writer_put_bytes(packer, operation->key);
+        writer_put_bytes(out, operation->key);
     }
     if ((takes & TAKES_VALUE) != 0) {
-        writer_put_bytes(packer, operation->value);
+        writer_put_bytes(out, operation->value);
     }
     if ((takes & TAKES_TTL) != 0) {
-        writer_put_u64(packer, operation->ttl_ms);
+        writer_put_u64(out, operation->ttl_ms);
     }
     if ((takes & TAKES_OWNER) != 0) {
-        writer_put_bytes(packer, operation->owner);
+        writer_put_bytes(out, operation->owner);
     }
     if ((takes & TAKES_AMOUNT) != 0) {
-        writer_put_u64(packer, fold_sign(operation->amount));
+        writer_put_u64(out, fold_sign(operation->amount));
     }
     if ((takes & TAKES_FLAGS) != 0) {
-        writer_put_u64(packer, operation->flags);
+        writer_put_u64(out, operation->flags);
     }
     if (is_extended) {
-        put_extras(packer, operation, takes);
+        put_extras(out, operation, takes);
     }
 }
 
@@ -156,24 +156,23 @@ void branches_pack(struct cs_buffer *out, const struct branches *branches)
     const struct condition *condition = branches->conditions;
     const struct operation *operation = branches->operations;
     uint32_t fence_count = branches->fence == NULL ? 0 : 1;
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, branches->count);
+    writer_put_array(out, branches->count);
     for (uint32_t i = 0; i < branches->count; i++) {
         const struct guard *guards = branches->guards;
-        writer_put_array(&packer, BRANCH_FIELDS + (guards != NULL ? 1 : 0));
+        writer_put_array(out, BRANCH_FIELDS + (guards != NULL ? 1 : 0));
         if (guards != NULL) {
-            writer_put_u64(&packer, 2U * guards[i].branch + (guards[i].holds ? 1 : 0));
+            writer_put_u64(out, 2U * guards[i].branch + (guards[i].holds ? 1 : 0));
         }
-        writer_put_array(&packer, branches->sizes[i].condition_count + fence_count);
+        writer_put_array(out, branches->sizes[i].condition_count + fence_count);
         for (uint32_t k = 0; k < branches->sizes[i].condition_count; k++) {
-            put_condition(&packer, condition++);
+            put_condition(out, condition++);
         }
         if (branches->fence != NULL) {
-            put_condition(&packer, branches->fence);
+            put_condition(out, branches->fence);
         }
-        writer_put_array(&packer, branches->sizes[i].operation_count);
+        writer_put_array(out, branches->sizes[i].operation_count);
         for (uint32_t k = 0; k < branches->sizes[i].operation_count; k++) {
-            put_operation(&packer, operation++);
+            put_operation(out, operation++);
         }
     }
 }

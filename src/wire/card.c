@@ -52,10 +52,10 @@ static bool is_plain(struct cs_view text)
 }
 
 /* A text that no reader would accept is left out, so that it cannot spoil a whole frame. */
-static void put_text(msgpack_packer *packer, const char *text)
+static void put_text(struct cs_buffer *out, const char *text)
 {
     struct cs_view view = view_of_text(text);
-    writer_put_bytes(packer, is_plain(view) ? view : view_of_text(""));
+    writer_put_bytes(out, is_plain(view) ? view : view_of_text(""));
 }
 
 static void take_text(struct reader *reader, size_t capacity_bytes, char *out_text)
@@ -71,17 +71,16 @@ static void take_text(struct reader *reader, size_t capacity_bytes, char *out_te
 
 void card_pack(struct cs_buffer *out, const struct card *card)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, CARD_FIELDS);
-    put_text(&packer, card->name);
-    put_text(&packer, card->peer);
-    put_text(&packer, card->http);
-    put_text(&packer, card->client);
-    put_text(&packer, card->secure);
-    writer_put_u64(&packer, card->incarnation.high);
-    writer_put_u64(&packer, card->incarnation.low);
-    writer_put_u64(&packer, card->boot);
-    writer_put_u64(&packer, card->has_joined ? 1 : 0);
+    writer_put_array(out, CARD_FIELDS);
+    put_text(out, card->name);
+    put_text(out, card->peer);
+    put_text(out, card->http);
+    put_text(out, card->client);
+    put_text(out, card->secure);
+    writer_put_u64(out, card->incarnation.high);
+    writer_put_u64(out, card->incarnation.low);
+    writer_put_u64(out, card->boot);
+    writer_put_u64(out, card->has_joined ? 1 : 0);
 }
 
 void card_take(struct reader *reader, struct card *out_card)
@@ -102,13 +101,12 @@ void card_take(struct reader *reader, struct card *out_card)
 void address_book_pack(struct cs_buffer *out, const struct address_book *book)
 {
     out->bytes = 0;
-    msgpack_packer packer = writer_over(out);
-    writer_put_u64(&packer, BOOK_VERSION);
-    writer_put_u64(&packer, book->own_seat);
+    writer_put_u64(out, BOOK_VERSION);
+    writer_put_u64(out, book->own_seat);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         card_pack(out, &book->cards[seat]);
-        put_text(&packer, book->dialed[seat]);
-        put_text(&packer, book->listed[seat]);
+        put_text(out, book->dialed[seat]);
+        put_text(out, book->listed[seat]);
     }
     uint64_t checksum = digest_64(out->data, out->bytes, 0);
     store_u64(buffer_extend(out, CHECKSUM_BYTES), checksum);

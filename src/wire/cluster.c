@@ -22,29 +22,28 @@ uint64_t cluster_member_id(struct cs_view name)
 void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report)
 {
     CHECK(report->member_count <= CLUSTER_MEMBERS_MAX);
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, REPORT_FIELDS);
-    writer_put_bytes(&packer, report->leader);
-    writer_put_u64(&packer, report->decided);
-    writer_put_u64(&packer, report->applied);
-    writer_put_u64(&packer, report->state_bytes);
-    writer_put_u64(&packer, report->state_bytes_max);
-    writer_put_u64(&packer, report->is_full);
-    writer_put_u64(&packer, report->troubles);
-    writer_put_u64(&packer, report->compaction_mark);
-    writer_put_array(&packer, report->member_count);
+    writer_put_array(out, REPORT_FIELDS);
+    writer_put_bytes(out, report->leader);
+    writer_put_u64(out, report->decided);
+    writer_put_u64(out, report->applied);
+    writer_put_u64(out, report->state_bytes);
+    writer_put_u64(out, report->state_bytes_max);
+    writer_put_u64(out, report->is_full);
+    writer_put_u64(out, report->troubles);
+    writer_put_u64(out, report->compaction_mark);
+    writer_put_array(out, report->member_count);
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct cluster_member *member = &report->members[i];
-        writer_put_array(&packer, MEMBER_FIELDS);
-        writer_put_u64(&packer, member->id);
-        writer_put_bytes(&packer, member->name);
-        writer_put_bytes(&packer, member->peer);
-        writer_put_bytes(&packer, member->url);
-        writer_put_u64(&packer, member->is_learner);
-        writer_put_u64(&packer, member->is_reserved);
-        writer_put_u64(&packer, member->is_unstarted);
-        writer_put_bytes(&packer, member->peer_urls);
-        writer_put_bytes(&packer, member->client_urls);
+        writer_put_array(out, MEMBER_FIELDS);
+        writer_put_u64(out, member->id);
+        writer_put_bytes(out, member->name);
+        writer_put_bytes(out, member->peer);
+        writer_put_bytes(out, member->url);
+        writer_put_u64(out, member->is_learner);
+        writer_put_u64(out, member->is_reserved);
+        writer_put_u64(out, member->is_unstarted);
+        writer_put_bytes(out, member->peer_urls);
+        writer_put_bytes(out, member->client_urls);
     }
 }
 

@@ -328,8 +328,7 @@ bool batch_take(struct reader *reader,
 void level_pack(struct cs_buffer *out, uint32_t level)
 {
     CHECK(level > LEVEL_FIRST);
-    msgpack_packer packer = writer_over(out);
-    writer_put_u64(&packer, level);
+    writer_put_u64(out, level);
 }
 
 bool level_unpack(struct cs_view payload, uint32_t *out_level)

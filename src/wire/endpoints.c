@@ -24,27 +24,26 @@ uint64_t endpoints_tag_of(uint64_t number)
 void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report *report)
 {
     CHECK(report->member_count <= PAXOS_MEMBERS_MAX);
-    msgpack_packer packer = writer_over(out);
     uint32_t optional_count = report->is_restored ? 2 : report->process_tag != 0 ? 1 : 0;
-    writer_put_array(&packer, REPORT_FIELDS + optional_count);
-    writer_put_u64(&packer, report->cluster);
-    writer_put_u64(&packer, report->generation);
-    writer_put_u64(&packer, report->is_ready);
-    writer_put_array(&packer, report->member_count);
+    writer_put_array(out, REPORT_FIELDS + optional_count);
+    writer_put_u64(out, report->cluster);
+    writer_put_u64(out, report->generation);
+    writer_put_u64(out, report->is_ready);
+    writer_put_array(out, report->member_count);
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct member_ports *member = &report->members[i];
-        writer_put_array(&packer, MEMBER_FIELDS + (member->inner.bytes > 0 ? 1 : 0));
-        writer_put_bytes(&packer, member->client);
-        writer_put_bytes(&packer, member->secure);
+        writer_put_array(out, MEMBER_FIELDS + (member->inner.bytes > 0 ? 1 : 0));
+        writer_put_bytes(out, member->client);
+        writer_put_bytes(out, member->secure);
         if (member->inner.bytes > 0) {
-            writer_put_bytes(&packer, member->inner);
+            writer_put_bytes(out, member->inner);
         }
     }
     if (optional_count > 0) {
-        writer_put_u64(&packer, report->process_tag);
+        writer_put_u64(out, report->process_tag);
     }
     if (report->is_restored) {
-        writer_put_u64(&packer, 1);
+        writer_put_u64(out, 1);
     }
 }
 

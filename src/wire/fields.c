@@ -19,10 +19,10 @@ static uint64_t load_field(const struct field *field, const void *owner)
     return half;
 }
 
-void fields_put(msgpack_packer *packer, struct fields fields, const void *owner)
+void fields_put(struct cs_buffer *out, struct fields fields, const void *owner)
 {
     for (size_t i = 0; i < fields.count; i++) {
-        writer_put_u64(packer, load_field(&fields.rows[i], owner));
+        writer_put_u64(out, load_field(&fields.rows[i], owner));
     }
 }
 

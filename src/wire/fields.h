@@ -24,7 +24,7 @@ struct fields {
     size_t count;
 };
 
-void fields_put(msgpack_packer *packer, struct fields fields, const void *owner);
+void fields_put(struct cs_buffer *out, struct fields fields, const void *owner);
 /* Each value must be within the range of its row. */
 void fields_take(struct reader *reader, struct fields fields, void *owner);
 

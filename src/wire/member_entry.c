@@ -24,24 +24,22 @@ bool member_entry_is_valid(const struct member_entry *entry)
 
 void member_entry_pack(struct cs_buffer *out, const struct member_entry *entry)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, ENTRY_FIELDS);
-    writer_put_u64(&packer, entry->id);
-    writer_put_u64(&packer, entry->stage);
-    writer_put_u64(&packer, entry->is_learner);
-    writer_put_u64(&packer, entry->is_updated);
-    writer_put_bytes(&packer, entry->name);
-    writer_put_bytes(&packer, entry->peer_urls);
-    writer_put_bytes(&packer, entry->client_urls);
+    writer_put_array(out, ENTRY_FIELDS);
+    writer_put_u64(out, entry->id);
+    writer_put_u64(out, entry->stage);
+    writer_put_u64(out, entry->is_learner);
+    writer_put_u64(out, entry->is_updated);
+    writer_put_bytes(out, entry->name);
+    writer_put_bytes(out, entry->peer_urls);
+    writer_put_bytes(out, entry->client_urls);
 }
 
 void entry_change_pack(struct cs_buffer *out, const struct entry_change *change)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, CHANGE_FIELDS);
-    writer_put_u64(&packer, change->kind);
-    writer_put_u64(&packer, change->learners_max);
-    writer_put_array(&packer, change->count);
+    writer_put_array(out, CHANGE_FIELDS);
+    writer_put_u64(out, change->kind);
+    writer_put_u64(out, change->learners_max);
+    writer_put_array(out, change->count);
     for (uint32_t i = 0; i < change->count; i++) {
         member_entry_pack(out, &change->entries[i]);
     }

@@ -21,11 +21,10 @@ static const struct fields NUMBER_FIELDS = FIELDS_OF(NUMBERS);
 
 void node_report_pack(struct cs_buffer *out, const struct node_report *report)
 {
-    msgpack_packer packer = writer_over(out);
-    fields_put(&packer, NUMBER_FIELDS, report);
-    writer_put_bytes(&packer, view_of_text(report->release));
-    writer_put_bytes(&packer, view_of_text(report->obstacle));
-    writer_put_bytes(&packer, view_of_text(report->warnings));
+    fields_put(out, NUMBER_FIELDS, report);
+    writer_put_bytes(out, view_of_text(report->release));
+    writer_put_bytes(out, view_of_text(report->obstacle));
+    writer_put_bytes(out, view_of_text(report->warnings));
 }
 
 /* The text reaches terminals and logs, so it must not hold control characters. */

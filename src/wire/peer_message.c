@@ -144,24 +144,22 @@ static bool entries_follow(const struct paxos_message *message, cs_slot *out_aft
 static void start_frame(struct cs_buffer *out, uint32_t kind, size_t field_count)
 {
     out->bytes = 0;
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, FRAME_FIELDS + field_count);
-    writer_put_u64(&packer, WIRE_VERSION);
-    writer_put_u64(&packer, kind);
+    writer_put_array(out, FRAME_FIELDS + field_count);
+    writer_put_u64(out, WIRE_VERSION);
+    writer_put_u64(out, kind);
 }
 
-static void pack_entry(msgpack_packer *packer,
-                       const struct paxos_entry *entry,
-                       struct cs_view payload)
+static void
+pack_entry(struct cs_buffer *out, const struct paxos_entry *entry, struct cs_view payload)
 {
     CHECK(entry->type == PAXOS_ENTRY_BATCH);
     CHECK(payload.bytes <= LIMIT_ENTRY_BYTES);
     CHECK(payload.bytes == entry->payload_bytes);
-    writer_put_u64(packer, entry->time_ms);
-    writer_put_u64(packer, entry->type);
-    writer_put_u64(packer, entry->digest.high);
-    writer_put_u64(packer, entry->digest.low);
-    writer_put_bytes(packer, payload);
+    writer_put_u64(out, entry->time_ms);
+    writer_put_u64(out, entry->type);
+    writer_put_u64(out, entry->digest.high);
+    writer_put_u64(out, entry->digest.low);
+    writer_put_bytes(out, payload);
 }
 
 static void finish_frame(struct cs_buffer *out)
@@ -183,11 +181,10 @@ start_core(struct cs_buffer *out, const struct paxos_message *message, size_t mo
         is_changed ? core_fields_of_change(message->type) : (struct fields){0};
     start_frame(out, is_changed ? WIRE_CORE_CHANGED : WIRE_CORE,
                 1 + header.count + fields.count + rest.count + more);
-    msgpack_packer packer = writer_over(out);
-    writer_put_u64(&packer, message->type);
-    fields_put(&packer, header, message);
-    fields_put(&packer, fields, message);
-    fields_put(&packer, rest, message);
+    writer_put_u64(out, message->type);
+    fields_put(out, header, message);
+    fields_put(out, fields, message);
+    fields_put(out, rest, message);
 }
 
 void wire_pack_roster(struct cs_buffer *out,
@@ -196,8 +193,7 @@ void wire_pack_roster(struct cs_buffer *out,
 {
     CHECK(message->type == PAXOS_ROSTER);
     start_core(out, message, 1);
-    msgpack_packer packer = writer_over(out);
-    writer_put_bytes(&packer, cards);
+    writer_put_bytes(out, cards);
     finish_frame(out);
 }
 
@@ -215,10 +211,9 @@ void wire_pack_core(struct cs_buffer *out,
         return;
     }
     start_core(out, message, (size_t)message->entry_count * ENTRY_FIELDS);
-    msgpack_packer packer = writer_over(out);
     for (uint32_t i = 0; i < message->entry_count; i++) {
         CHECK(entries[i].slot == after + 1 + i);
-        pack_entry(&packer, &entries[i], payloads[i]);
+        pack_entry(out, &entries[i], payloads[i]);
     }
     finish_frame(out);
 }
@@ -242,10 +237,9 @@ static void pack_fields(struct cs_buffer *out,
                         const struct cs_view *data)
 {
     start_frame(out, kind, fields.count + (data != NULL ? 1 : 0));
-    msgpack_packer packer = writer_over(out);
-    fields_put(&packer, fields, body);
+    fields_put(out, fields, body);
     if (data != NULL) {
-        writer_put_bytes(&packer, *data);
+        writer_put_bytes(out, *data);
     }
     finish_frame(out);
 }
@@ -294,11 +288,10 @@ void wire_pack_refused(struct cs_buffer *out, const struct wire_refused *refused
     CHECK(status_applied(refused->status) == CS_APPLIED_NO);
     CHECK(refused->request_count <= WIRE_FORWARD_COMMANDS_MAX);
     start_frame(out, WIRE_REFUSED, REFUSED_FIELDS.count + 1 + refused->request_count);
-    msgpack_packer packer = writer_over(out);
-    fields_put(&packer, REFUSED_FIELDS, refused);
-    writer_put_u64(&packer, (uint64_t)refused->status);
+    fields_put(out, REFUSED_FIELDS, refused);
+    writer_put_u64(out, (uint64_t)refused->status);
     for (uint32_t i = 0; i < refused->request_count; i++) {
-        writer_put_u64(&packer, refused->request_ids[i]);
+        writer_put_u64(out, refused->request_ids[i]);
     }
     finish_frame(out);
 }

@@ -398,22 +398,21 @@ bool txn_unpack(struct cs_view bytes,
 
 void txn_condition_pack(struct cs_buffer *out, const struct condition *condition)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, condition->end.bytes > 0 ? 5 : 4);
-    writer_put_word(&packer, WHATS[condition->what]);
-    writer_put_bytes(&packer, condition->key);
-    writer_put_word(&packer, RELATION_WORDS[condition->relation]);
+    writer_put_array(out, condition->end.bytes > 0 ? 5 : 4);
+    writer_put_word(out, WHATS[condition->what]);
+    writer_put_bytes(out, condition->key);
+    writer_put_word(out, RELATION_WORDS[condition->relation]);
     if (condition_is_textual(condition)) {
-        writer_put_bytes(&packer, condition->text);
+        writer_put_bytes(out, condition->text);
     } else if (condition_is_signed(condition)) {
-        (void)msgpack_pack_int64(&packer, (int64_t)condition->number);
+        writer_put_i64(out, (int64_t)condition->number);
     } else {
-        writer_put_u64(&packer, condition->number);
+        writer_put_u64(out, condition->number);
     }
     if (condition->end.bytes > 0) {
         struct writer_map map = writer_start_map(out);
         writer_put_key(&map, "end");
-        writer_put_bytes(&map.packer, condition->end);
+        writer_put_bytes(map.out, condition->end);
         writer_end_map(&map);
     }
 }
@@ -422,8 +421,7 @@ void txn_operation_pack(struct cs_buffer *out, const struct operation *operation
 {
     const struct request step = {.command.op = *operation};
     bool has_options = option_mask(&step) != 0;
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, arguments_count(operation->number) + (has_options ? 1 : 0));
+    writer_put_array(out, arguments_count(operation->number) + (has_options ? 1 : 0));
     arguments_pack(out, &step.command);
     if (has_options) {
         struct writer_map map = writer_start_map(out);
@@ -435,7 +433,7 @@ void txn_operation_pack(struct cs_buffer *out, const struct operation *operation
 static void put_list(struct writer_map *map, const char *key, const struct txn_list *list)
 {
     writer_put_key(map, key);
-    writer_put_array(&map->packer, list->count);
+    writer_put_array(map->out, list->count);
     buffer_append(map->out, list->elements.data, list->elements.bytes);
 }
 

@@ -38,32 +38,30 @@ size_t undo_change_bytes(const struct undo_change *change)
 
 void undo_change_pack(struct cs_buffer *out, const struct undo_change *change)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, CHANGE_FIELDS);
-    writer_put_u64(&packer, change->action);
-    writer_put_bytes(&packer, change->write.key);
-    writer_put_u64(&packer, change->revision);
-    writer_put_bytes(&packer, change->current);
-    writer_put_bytes(&packer, change->write.value);
-    writer_put_u64(&packer, change->write.ttl_ms);
-    writer_put_u64(&packer, change->write.ttl_left_ms);
-    writer_put_bytes(&packer, change->write.owner);
-    writer_put_u64(&packer, change->write.lease);
+    writer_put_array(out, CHANGE_FIELDS);
+    writer_put_u64(out, change->action);
+    writer_put_bytes(out, change->write.key);
+    writer_put_u64(out, change->revision);
+    writer_put_bytes(out, change->current);
+    writer_put_bytes(out, change->write.value);
+    writer_put_u64(out, change->write.ttl_ms);
+    writer_put_u64(out, change->write.ttl_left_ms);
+    writer_put_bytes(out, change->write.owner);
+    writer_put_u64(out, change->write.lease);
 }
 
 void undo_page_pack(struct cs_buffer *out, const struct undo_page *page)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, HEAD_FIELDS);
-    writer_put_u64(&packer, page->as_of);
-    writer_put_u64(&packer, page->has_more ? 1 : 0);
-    writer_put_bytes(&packer, page->after);
-    writer_put_u64(&packer, page->level);
-    writer_put_u64(&packer, page->time_ms);
-    writer_put_u64(&packer, page->added_bytes);
-    writer_put_u64(&packer, page->removed_bytes);
-    writer_put_u64(&packer, page->replaced_bytes);
-    writer_put_u64(&packer, page->room_bytes);
+    writer_put_array(out, HEAD_FIELDS);
+    writer_put_u64(out, page->as_of);
+    writer_put_u64(out, page->has_more ? 1 : 0);
+    writer_put_bytes(out, page->after);
+    writer_put_u64(out, page->level);
+    writer_put_u64(out, page->time_ms);
+    writer_put_u64(out, page->added_bytes);
+    writer_put_u64(out, page->removed_bytes);
+    writer_put_u64(out, page->replaced_bytes);
+    writer_put_u64(out, page->room_bytes);
     buffer_append(out, page->changes.data, page->changes.bytes);
 }
 

@@ -69,10 +69,10 @@ static void put_grants(struct writer_map *map, const struct user *user, enum fie
         return;
     }
     writer_put_key(map, WORDS[field]);
-    writer_put_array(&map->packer, count);
+    writer_put_array(map->out, count);
     for (uint32_t i = 0; i < user->grant_count; i++) {
         if (user->grants[i].may_write == may_write) {
-            writer_put_bytes(&map->packer, user->grants[i].prefix);
+            writer_put_bytes(map->out, user->grants[i].prefix);
         }
     }
 }
@@ -81,10 +81,10 @@ void user_pack(struct cs_buffer *out, const struct user *user)
 {
     struct writer_map map = writer_start_map(out);
     writer_put_key(&map, WORDS[FIELD_HASH]);
-    writer_put_bytes(&map.packer, view_of(user->digests.hash, CREDENTIAL_BYTES));
+    writer_put_bytes(map.out, view_of(user->digests.hash, CREDENTIAL_BYTES));
     if (!user->is_https_only) {
         writer_put_key(&map, WORDS[FIELD_KEY]);
-        writer_put_bytes(&map.packer, view_of(user->digests.key, CREDENTIAL_BYTES));
+        writer_put_bytes(map.out, view_of(user->digests.key, CREDENTIAL_BYTES));
     }
     put_grants(&map, user, FIELD_READ);
     put_grants(&map, user, FIELD_WRITE);
