@@ -3,7 +3,6 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-earlier=$("$here/../released/build.sh" bb73c27) || exit 1
 cd "$work" || exit 1
 free_ports 6 # of each of two nodes: HTTP, etcd's API, peers
 root=(--user root:hidden-word)
@@ -35,11 +34,9 @@ until_true 30 succeeds ctl put private value
 check_rights etcd
 succeeds ctl "${root[@]}" snapshot save etcd.db
 kill "${pids[0]}" && wait "${pids[0]}"
-CONSENS_MAX_LEVEL=6 launch 0 data "$consens" etcd
+launch 0 data "$consens" etcd
 check_rights 'after a swap'
 curl -sf "${root[@]}" "$(url 0)/-/snapshot" -o native
-"$earlier" snapshot verify native >/dev/null
-is '0.6.0 loads a backup without a login key' 0 $?
 for backup in etcd.db native; do
     kill_nine 0
     "$consens" snapshot restore $backup --data-dir "from-$backup" >/dev/null

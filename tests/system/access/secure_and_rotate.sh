@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Follows "Secure a running cluster" and "Rotate the secret" of config/docs/secret.md on a cluster of release d24b885,
-# while clients write. Every block runs as it is written, except for paths, addresses and the service's user.
-# needs: releases
+# Follows "Secure a running cluster" and "Rotate the secret" of config/docs/secret.md while clients write.
+# Every block runs as it is written, except for paths, addresses and the service's user.
+# needs: time
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" d24b885)} || exit 1
 free_ports 6
 extra=("${ports[@]:3}") # their client ports serve as client-secure
 ports=("${ports[@]:0:3}")
@@ -26,10 +25,10 @@ CREATE=1 SETTINGS=2 RESTART_MIXED=3 COMPARE=4 ADD_TOKEN=5 COUNT=6 RESTART_SECURE
 COMPARE_AGAIN=8 CREATE_NEW=9 ADD_NEW=10 WRITE_CA=11 USE_NEW=12 DROP_OLD=13
 
 # ---- the machines: node i has the directory mi, with its /etc/consens in etc
-declare -a programs=("$earlier" "$earlier" "$earlier") schemes=(http http http)
+declare -a schemes=(http http http)
 url() { echo "${schemes[$1]}://127.0.0.1:${ports[$1]}"; }
 start() {
-    spawn_node "$1" "${programs[$1]}" server --config "$work/m$1/etc/consens.cfg" --node "n$(($1 + 1))" --data "$work/data"
+    spawn_node "$1" "$consens" server --config "$work/m$1/etc/consens.cfg" --node "n$(($1 + 1))" --data "$work/data"
 }
 stop() {
     kill "${pids[$1]}"
@@ -99,14 +98,14 @@ writes_go_on() { # WHEN. The first acknowledgement may be for an earlier write.
     is "both clients write $1" 0 $?
 }
 
-# ---- a cluster of d24b885
+# ---- an open cluster
 for i in 0 1 2; do
     mkdir -p m$i/etc
     settings | grep -v 'secret\|client-secure' >m$i/etc/consens.cfg
     start $i
 done
 until_true 60 all_ready
-is "three nodes of d24b885 are ready" 0 $?
+is "three open nodes are ready" 0 $?
 touch {acked,failed}-{http,zmq}
 set_clients http "" "${ports[@]}"
 write http &
@@ -122,7 +121,6 @@ root_token=$(root_token_of "$old_secret")
 cp -p m0/secret m1
 cp -p m0/secret m2
 for i in 0 1 2; do
-    programs[i]=$consens
     settings >m$i/etc/consens.cfg
     follow $i $RESTART_MIXED && until_true 60 all_ready
     is "node $i is ready in mixed mode" "0 mixed" "$? $(curl -s "$(url $i)/-/status" | grep -oP '"security": *"\K\w+')"

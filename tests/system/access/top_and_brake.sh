@@ -1,27 +1,23 @@
 #!/usr/bin/env bash
-# `consens top` and `consens brake` on native ports, beside a node of 0.6.0, and on etcd's client URLs with TLS and users.
+# `consens top` and `consens brake` on native ports, and on etcd's client URLs with TLS and users.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 export no_proxy='*'
-earlier=$("$here/../released/build.sh" bb73c27)
 cd "$work" || exit 1
 run() { { timeout 60 "$consens" "$@" 2>&1 </dev/null; echo "exit $?"; } | paste -sd '|'; }
 logs() { until_true 60 grep -qE "$2" "node-$1.log"; }
 
-free_ports 3
-start 0
-start 1
-consens=$earlier start 2
-until_true 30 all_ready
+start_cluster 3
+absent=$(field 2 node)
+kill_nine 2
 CONSENS_ENDPOINTS=$(url 0)
 export CONSENS_ENDPOINTS
 other() { code --interface 127.0.0.9 "$(url 1)/$1" "${@:2}"; }
+until_true 30 is_ready 0 && until_true 30 is_ready 1 && find_leader >out
 other $'big%1B' -XPUT --data-binary "$(printf %099999d 0)" >out
 like "top names a caller of another node" '\|127\.0\.0\.9 .* put big\\x1b' "$(run top)"
-like 'and the node that does not report' "not reached: $(field 2 node) " "$(run top)"
-like 'an old endpoint is passed over' 'CALLER.*exit 0' "$(run top --endpoints "tcp://127.0.0.1:$((ports[2] + 20000)),$(url 1)")"
-is 'which takes no offence' 0 "$(field 2 frames_dropped)"
+like 'and the node that is down' "not reached: $absent " "$(run top)"
 script -qfc "'$consens' top" screen </dev/null &>out &
 helpers+=($!)
 is_redrawn() { [ "$(grep -ac CALLER screen)" -ge 2 ]; } 2>out
@@ -32,7 +28,6 @@ other 'lock?ttl=1m' -XPUT -d 1 >out
 like 'a brake that misses a node says so' 'braked to 0/s.*not reached.*exit 5' "$(run brake 127.0.0.9 0 --for 5m)"
 is 'the caller can only renew' '429 429 200' "$(other lock) $(other k -XPUT -d 1) $(other 'lock?touch' -XPOST)"
 is 'others are served' 1 "$(get 1 lock)"
-kill_nine 2
 logs 0 'event=warning_begins name=unreachable'
 is "a warning's beginning is logged" 0 $?
 start 2

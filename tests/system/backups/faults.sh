@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
 # A backup has every acknowledged write, or fails and leaves the older file: with nodes that are cut off, hang or are
-# empty, and between this release and d24b885. Pipes and links are written through.
-# needs: releases
+# empty. Pipes and links are written through.
+# needs: time
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-now=$consens
-earlier=$("$here/../released/build.sh" d24b885) || exit 1
 cd "$work" || exit 1
 
 free_ports 6
@@ -22,16 +20,15 @@ write_config() { # peer ports, less 10000
 write_config "${ports[@]}" >c.cfg
 write_config "${apart[@]}" >apart.cfg # as behind a firewall: nobody listens at the other peer ports
 
-begin() { # PROGRAM, node index, FILE [OPTION...]
-    spawn_node "$2" "$1" server --node "n$2" --data d --config "${@:3}"
+begin() { # node index, FILE [OPTION...]
+    spawn_node "$1" "$consens" server --node "n$1" --data d --config "${@:2}"
 }
 endpoint() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
 answers() { [ "$(field "$1" role)" != "?" ]; }
-revision_in() { "$now" snapshot verify "$1" | sed -n 's/^revision: //p'; }
-save() { "$now" snapshot save "$@" 2>>said; }
+revision_in() { "$consens" snapshot verify "$1" | sed -n 's/^revision: //p'; }
+save() { "$consens" snapshot save "$@" 2>>said; }
 
-for i in 0 1; do begin "$now" $i c.cfg; done
-begin "$earlier" 2 c.cfg # holds the cluster at level 1, so that d24b885 can open the first node's directory
+for i in 0 1 2; do begin $i c.cfg; done
 until_true 30 all_ready
 is "three nodes are ready" 0 $?
 head -c 700000 /dev/urandom | base64 -w0 >large
@@ -56,7 +53,6 @@ is "a link stays, and its target is made" "symbolic link 3" "$(stat -c %F link) 
 put_until 0 small 1 >out
 (ulimit -f 1000 && save link --config c.cfg)
 is "a file that cannot grow leaves the older one, and no other" "74 3 backup" "$? $(revision_in link) $(ls -A disk)"
-is "d24b885 gets a backup of this release" "revision 4" "$("$earlier" snapshot save old --config c.cfg | cut -d, -f1)"
 
 # ---- a node hangs in the middle of the transfer: a proxy passes on only its first 1.5 MB
 python3 "$here/backups/stalling.py" $((apart[0] + 20000)) $((ports[0] + 20000)) 1500000 >proxy &
@@ -68,42 +64,34 @@ kill -STOP "${pids[0]}"
 save stopped --config c.cfg >out
 is "and so is a stopped process" "0 4" "$? $(revision_in stopped)"
 
-"$now" snapshot save quiet --local --endpoints "$(endpoint 1)" 2>&- >out
+"$consens" snapshot save quiet --local --endpoints "$(endpoint 1)" 2>&- >out
 is "with stderr closed no message ends up in the file" "0 4" "$? $(revision_in quiet)"
-"$now" snapshot save - --endpoints "$(endpoint 1)" 2>&- >quiet
+"$consens" snapshot save - --endpoints "$(endpoint 1)" 2>&- >quiet
 is "nor on stdout" "0 4" "$? $(revision_in quiet)"
-"$now" snapshot save - --endpoints "$(endpoint 1)" >&- 2>>said
+"$consens" snapshot save - --endpoints "$(endpoint 1)" >&- 2>>said
 is "a closed stdout is an error" 74 $?
 
 # ---- the first node is cut off, and the others go on
 kill_nine 0
 put_until 1 later 1 >out
-for program in "$now" "$earlier"; do
-    release=$([ "$program" = "$now" ] && echo "this release" || echo d24b885)
-    begin "$program" 0 apart.cfg
-    until_true 20 answers 0
-    rm -f newest local
-    save newest --config c.cfg >out
-    is "a node of $release that is cut off is passed over" "0 5" "$? $(revision_in newest)"
-    save newest --timeout 1s --endpoints "$(endpoint 0)"
-    is "alone it gives no backup, and the older file stays" "4 5" "$? $(revision_in newest)"
-    like "its state is given on request, and named" "^revision [34], [0-9]+ bytes, local state of $(endpoint 0)" \
-        "$(save local --local --endpoints "$(endpoint 0)")"
-    if [ "$program" = "$now" ]; then
-        is "HTTP refuses, too" 503 "$(code "$(url 0)/-/snapshot")"
-        curl -sS -m 20 -D headers -o local "$(url 0)/-/snapshot?consistency=local"
-        like "and labels the local state" '^Consens-Consistency: local' "$(cat headers)"
-        like "also in its name" 'filename="consens-[34]-local.snapshot"' "$(cat headers)"
-        timeout 2 "$earlier" snapshot save newest --config c.cfg 2>>said
-        is "d24b885 gets no old state from it" 5 "$(revision_in newest)"
-        like "--local takes the highest revision" '^revision 5,' "$(save local --local --config c.cfg)"
-    fi
-    kill_nine 0
-done
+begin 0 apart.cfg
+until_true 20 answers 0
+save newest --config c.cfg >out
+is "a node that is cut off is passed over" "0 5" "$? $(revision_in newest)"
+save newest --timeout 1s --endpoints "$(endpoint 0)"
+is "alone it gives no backup, and the older file stays" "4 5" "$? $(revision_in newest)"
+like "its state is given on request, and named" "^revision [34], [0-9]+ bytes, local state of $(endpoint 0)" \
+    "$(save local --local --endpoints "$(endpoint 0)")"
+is "HTTP refuses, too" 503 "$(code "$(url 0)/-/snapshot")"
+curl -sS -m 20 -D headers -o local "$(url 0)/-/snapshot?consistency=local"
+like "and labels the local state" '^Consens-Consistency: local' "$(cat headers)"
+like "also in its name" 'filename="consens-[34]-local.snapshot"' "$(cat headers)"
+like "--local takes the highest revision" '^revision 5,' "$(save local --local --config c.cfg)"
+kill_nine 0
 
 # ---- the first node is empty
 rm -r d/n0
-begin "$now" 0 apart.cfg --join
+begin 0 apart.cfg --join
 until_true 20 answers 0
 save beside-empty --config c.cfg >out
 is "an empty node is passed over" "0 5" "$? $(revision_in beside-empty)"

@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
 # Tokens and their revocations survive kill -9, backups, restore and recover, as hashes (U6).
-# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=$("$here/../released/build.sh" d24b885) || exit 1
 cd "$work" || exit 1
 
 add() { as_root -f -XPUT "$(url 0)/-/tokens/$1" -d '{"write":["web/"]}'; }
@@ -20,14 +18,13 @@ begin() { start 0 --data "$1" && until_true 30 all_ready; }
 restore() { "$consens" snapshot restore "$1" --config consens.cfg --node n1 --data "$2" >/dev/null; }
 
 secure_init 1 || exit 1
-sed -i 's/^cluster$/&\n    insecure = 1/' consens.cfg # for the command of d24b885
 begin first
 until_true 30 add_first
 gone=$(add gone)
 is "two users count under one idempotency key" "1 2" "$(count_with "$web") $(count_with "$gone")"
 is "a token is revoked" deleted "$(as_root -XDELETE "$(url 0)/-/tokens/gone")"
-"$earlier" snapshot save backup --endpoints "tcp://127.0.0.1:$((ports[0] + 20000))" >/dev/null
-is "d24b885's command saves a backup with tokens" 0 $?
+"$consens" snapshot save backup --config consens.cfg >/dev/null
+is "a backup with tokens is saved" 0 $?
 is "verify counts them" 1 "$(tokens_in backup)"
 secret=$(cut -d_ -f2 <<<"$web")
 hash=$(/usr/bin/python3 -S -c 'import hashlib, sys; print(hashlib.sha256(bytes.fromhex(sys.argv[1])).hexdigest())' "$secret")

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
-# `export` gets the leases with the pages, and fails on a node of an earlier release, which does not name them.
-# needs: releases
+# `export` gets the leases with the pages.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" f92b13d)} || exit 1
-cd "$work" && free_ports 3 && with_etcd || exit 1
-start 0 && start 1 && consens=$earlier start 2
-until_true 30 all_ready
+cd "$work" && etcd_cluster 3 || exit 1
 
 at() { "$consens" "${@:2}" --endpoints "tcp://127.0.0.1:$((ports[$1] + 20000))" --timeout 30s; } # node, command
 v3() { insist "http://$(etcd_address 0)/v3/$1" -d "$2" >out; }
@@ -24,10 +20,6 @@ before=$(requests 0)
 at 0 export >new.json 2>err
 is 'all keys, with their leases' "0 2501 $wanted" "$? $(wc -l <new.json) $(leases new.json)"
 below 'requests' 20 $(($(requests 0) - before))
-at 2 export >old.json 2>err
-code=$?
-like 'an earlier node loses no lease' '^4 0 .*upgrade the node' "$code $(wc -c <old.json) $(cat err)"
-is '... and exports other keys' 1000 "$(at 2 export k/1 | wc -l)"
 is 'ls shows the leases too' "$wanted" "$(at 0 ls --json | leases -)"
 
 revision=$(at 0 ls --count --json | jq .revision)

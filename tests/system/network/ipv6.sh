@@ -7,7 +7,6 @@
 . "$(dirname "$0")/../lib.sh"
 user=${CLIENT_USER:-$PWD/build/release/client-user}
 loadtest=${LOADTEST:-$PWD/build/loadtest}
-released=$("$here/../released/build.sh" d24b885) || exit 1
 
 ip link set lo up
 ip addr add 10.77.0.1/24 dev lo
@@ -31,8 +30,8 @@ describe() { # name of the cluster, then the settings of each node, separated by
         done
     } >"$file"
 }
-run() { # node [program]
-    spawn_node "$1" "${2:-$consens}" server --config "$file" --node "n$1"
+run() { # node
+    spawn_node "$1" "$consens" server --config "$file" --node "n$1"
 }
 kill_all() {
     local i
@@ -133,11 +132,9 @@ kill_all
 describe four 'http=localhost:3000 peer=tcp://both.test:13000' \
     'http=0.0.0.0:3001 peer-advertise=tcp://both.test:13001' 'http=localhost:3002'
 hosts=(127.0.0.1 127.0.0.1 127.0.0.1)
-run 0 "$released"
-run 1
-run 2
+for i in 0 1 2; do run "$i"; done
 until_true 30 all_ready
-is 'names with both families stay IPv4, beside release d24b885' 0 $?
+is 'names with both families stay IPv4' 0 $?
 ask put key four --endpoints tcp://both.test:23001 >/dev/null
 is 'clients reach IPv4 nodes by such names' four "$(ask get key --endpoints tcp://localhost:23002)"
 kill_all

@@ -69,14 +69,14 @@ use_secret() {
     protection='secret = "secret"'
 }
 
-start_routed() { # NODE [PROGRAM]
-    spawn_node "$1" nsenter -t "${spaces[$1]}" -n "${2:-$consens}" server --config "$work/config" --node "n$1" \
+start_routed() { # NODE
+    spawn_node "$1" nsenter -t "${spaces[$1]}" -n "$consens" server --config "$work/config" --node "n$1" \
         --data "$work/data"
 }
 
-# form_cluster [PROGRAM...]: replaces the cluster by a new one, which n0 leads.
+# form_cluster: replaces the cluster by a new one, which n0 leads.
 form_cluster() {
-    local i programs=("$@")
+    local i
     for i in 0 1 2; do [ -z "${pids[i]:-}" ] || kill_nine "$i"; done
     rm -rf "$work/data"
     {
@@ -87,7 +87,7 @@ form_cluster() {
         done
         printf 'server\n    log\n        segment = 40M\n'
     } >"$work/config"
-    for i in 0 1 2; do start_routed "$i" "${programs[i]:-}"; done
+    for i in 0 1 2; do start_routed "$i"; done
     until_true 60 all_ready && lead 0
 }
 lead() { until_true 30 "$consens" leader "n$1" --config "$work/config" >/dev/null 2>&1; }

@@ -3,7 +3,6 @@
 # TCP itself sees round trips of 100 and 300 ms. Its short retransmission timeout does no harm there.
 # shellcheck source=tests/system/network/lib_routed.sh
 . "$(dirname "$0")/lib_routed.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" 0552375)} || exit 1
 
 head -c 1000000 /dev/urandom >"$work/value"
 count_segments() { # COUNTER, of all nodes
@@ -13,7 +12,7 @@ count_troubles() { count_logged '\(take_over\|peer_lost\)'; }
 
 for trip_ms in 100 300; do
     delay_links $trip_ms
-    form_cluster "$consens" "$consens" "$earlier" # which delays its acknowledgements for longer
+    form_cluster
     is "$trip_ms ms: the cluster forms" 0 $?
     troubles=$(count_troubles) sent=$(count_segments TcpOutSegs) resent=$(count_segments TcpRetransSegs)
     median_ms=$(curl -sS -m 20 -w '\n%{time_total}\n' -XPUT -d x "$(url 1)/small[1-11]" | grep '^[0-9]' | sort -n |

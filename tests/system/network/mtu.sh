@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # needs: root
 # All links lose packets above 1,280 bytes without an ICMP reply, as a tunnel with a wrong MTU does.
-# The nodes send no such packet, whichever end of a connection runs release 0.9.0.
+# The nodes send no such packet.
 # shellcheck source=tests/system/network/lib_routed.sh
 . "$(dirname "$0")/lib_routed.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" 0552375)} || exit 1
 
 head -c 300000 /dev/urandom >"$work/value"
 has_value() { curl -sS -m 10 "$(url "$1")/$2" | cmp -s - "$work/value"; } # NODE KEY
@@ -20,8 +19,8 @@ write_everywhere() { # WHAT
 
 drop 'meta length > 1280'
 for family in ip ip6; do
-    form_cluster "$earlier"
-    is "$family: the cluster forms under a leader of 0.9.0" 0 $?
+    form_cluster
+    is "$family: the cluster forms" 0 $?
     write_everywhere "$family"
 done
 

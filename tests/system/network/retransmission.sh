@@ -5,7 +5,7 @@
 . "$(dirname "$0")/lib_routed.sh"
 
 use_secret # a handshake that breaks off then looks like a refusal
-form_cluster "$consens"
+form_cluster
 is "the cluster forms" 0 $?
 
 timeouts_of() { inside 0 ss -Htni state established "$1" | grep -oP ' rto:\K\d+' | sort -n; } # FILTER

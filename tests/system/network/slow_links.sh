@@ -31,7 +31,7 @@ try() { # WHAT NODE COUNT [CURL OPTION...]
     until_true 30 all_ready && lead 0
 }
 
-form_cluster "$consens"
+form_cluster
 is "the cluster forms" 0 $?
 for queue in 30ms 400ms; do
     slow_to 1 && slow_to 2

@@ -5,8 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" 0552375)} || exit 1
-current=$consens
+earlier=${EARLIER:-$("$here/../released/build.sh" f8d4873)} || exit 1
 trip_ms=300
 export PYTHONDONTWRITEBYTECODE=1
 cd "$work" || exit 1
@@ -21,8 +20,9 @@ done
 "$here/relay.py" carried $((trip_ms / 2)) 0 "${pairs[@]}" &
 helpers+=($!)
 until_true 20 test -e carried
-export CONSENS_MAX_LEVEL=6 # that of the earlier release
-start_all
+consens=$earlier start 0
+start 1
+start 2
 
 lead() { until_true 60 all_ready && as_root -f -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))" >/dev/null; }
 write() { as_root -XPUT "$(url "$1")/$2" -d "$2"; }
@@ -39,6 +39,13 @@ ask_all() { # WHAT, leader, writer, other
         "${ports[$2]}" "${ports[$3]}" "${ports[$4]}" "${etcd_ports[$2]}" "${etcd_ports[$3]}" "${etcd_ports[$4]}" >answers 2>&1
     is "$1: both other nodes know of each write" 'failed: []' "$(grep -v '^behind' answers)"
 }
+
+# ---- a rolling upgrade, with release 0.10.0 in each role ----
+ask_all 'an old leader' 0 1 2
+ask_all 'an old writer' 1 0 2
+ask_all 'an old reader' 1 2 0
+kill_nine 0
+start 0
 
 ask_all 'one release' 0 1 2
 below 'percent of cases in which the leader was not behind' 50 $((100 - $(sed -n 's/^behind: //p' answers)))
@@ -58,14 +65,7 @@ lead 0
 is 'a write before the leader dies' created "$(write 1 leader)"
 kill_nine 0
 is 'the other follower has it' leader "$(read_back 2 leader)"
-
-# ---- release 0.9.0 in each role ----
-consens=$earlier start 0
-ask_all 'an old leader' 0 1 2
-ask_all 'an old writer' 1 0 2
-ask_all 'an old reader' 1 2 0
-kill_nine 0
-consens=$current start 0
+start 0
 
 lead 1
 is 'a write before its node is removed' created "$(write 2 removed)"

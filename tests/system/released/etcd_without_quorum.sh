@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# As in 0.5.0, etcdctl gets the status and logs in during an outage, also on a node that has crashed since.
+# etcdctl gets the status and logs in during an outage, also on a node that has crashed since.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

@@ -1,21 +1,18 @@
 #!/usr/bin/env bash
-# Keys of 8 KiB (J5): refused while a node runs 0.5.0, then served by every front, also by a node with the default
-# limit, and withheld from programs that have not asked for them. Only nodes 0 and 1 have an etcd port.
+# Keys of 8 KiB (J5): served by every front, also by a node with the default limit, and withheld from programs that
+# have not asked for them. Only nodes 0 and 1 have an etcd port.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 with_threads 1
-earlier=$("$here/../released/build.sh" 4ccf815) || exit 1
+earlier=$("$here/../released/build.sh" f8d4873) || exit 1
 library=${LIBCONSENS:-$PWD/build/release/libconsens.a}
 free_ports 3
 with_etcd
 etcd_ports[2]=
-start 0
-start 1
-consens=$earlier start 2
-has_level() { [ "$(field "$1" cluster_level)" = "$2" ]; }
-until_true 60 all_ready && until_true 30 has_level 0 5
-is 'two nodes run beside one of 0.5.0' 0 $?
+start_all
+until_true 60 all_ready
+is 'three nodes are ready' 0 $?
 
 at() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
 cli() { "$consens" "$2" --timeout 30s --endpoints "$(at "$1")" "${@:3}"; } # node, command
@@ -23,17 +20,6 @@ times() { head -c "$2" /dev/zero | tr '\0' x | sed "s/x/$1/g"; }
 key=long/$(times k 8187)
 binary=$(times %FF 8191)
 
-like 'a long key needs level 6' old_release "$(curl -s -XPUT "$(url 0)/$key" -H 'Accept: application/json' -d 1)"
-put_until 0 short/a 1 >/dev/null
-is 'the commands read from 0.5.0' short/a "$(cli 2 ls short/)"
-cli 2 get "$key" 2>"$work/out"
-like '... and report its limit' 'too long' "$(cut -c1-200 "$work/out")"
-
-kill -TERM "${pids[2]}"
-wait "${pids[2]}"
-start 2
-until_true 60 all_ready && until_true 30 has_level 0 7 && until_true 30 has_level 2 7
-is 'the last node is upgraded' 0 $?
 is 'the default limit refuses a long key' '414 414' "$(code -XPUT "$(url 2)/$key" -d 1) $(code "$(url 2)/$key")"
 
 # HTTP
@@ -81,7 +67,7 @@ user() { # HEADERS LIBRARY [FLAG]
 refused='put:key_too_long:0 list:key_too_long:0 get:key_too_long:0 reads:key_too_long:0 writes:ok:0:dropped'
 refused+=' watch:key_too_long:0 prev:updated:0:dropped'
 released=$(dirname "$earlier")
-is 'the library of 0.5.0 gets no long key' "$refused" "$(user "$released/../../include" "$released/libconsens-all.a")"
+is 'the library of 0.10.0 gets no long key' "$refused" "$(user "$released/../../include" "$released/libconsens-all.a")"
 is 'nor does its header with this library' "$refused" "$(user "$released/../../include" "$library")"
 is 'a program that asks gets them' \
     'put:created:0 list:ok:8192 get:ok:8192 reads:ok:8192 writes:ok:8192 watch:sync:8192 prev:updated:8192' \

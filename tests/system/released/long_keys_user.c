@@ -1,7 +1,6 @@
 /*
  * A program with buffers of CONSENS_KEY_BYTES_MAX, for long_keys.sh. It prints what it is given:
- * each code, and the longest key. It compiles with the header of 0.5.0, too. With ASKS defined, it
- * asks for long keys.
+ * each code, and the longest key. With ASKS defined, it asks for long keys.
  */
 #include <consens/client.h>
 #include <semaphore.h>

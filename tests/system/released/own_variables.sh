@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A script for 0.5.0 may export, for its own use, variables that later releases gave a meaning.
+# A script may export, for its own use, variables that have the name of a setting.
 # needs: time; quicker: test_config_variables.c and start/variables.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

@@ -1,26 +1,17 @@
 #!/usr/bin/env bash
 # The same commands and requests go to the last release and to this build, and the earlier commands to this build's
 # nodes. Each difference in exit codes, statuses, fields or output must be listed in tests/released/same.
-# RELEASES names the releases to compare with, newest first.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 same=$here/../released/same
-declare -A COMMITS=([0.10.0]=f8d4873 [0.9.0]=0552375 [0.8.0]=a808278 [0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
-read -ra releases <<<"${RELEASES:-0.10.0}"
-is_before() { ! printf '%s\n' "$2" "$1" | sort -CV; } # as text, 0.10.0 would be before 0.9.0
+release=0.10.0
+earlier=$("$here/../released/build.sh" f8d4873) || exit 1
 
-# The runs of each script. mixed-RELEASE has the commands of that release, and the nodes of this build.
-declare -A programs=([current]=$consens) runs=()
-for release in "${releases[@]}"; do
-    programs[$release]=$("$here/../released/build.sh" "${COMMITS[$release]}") || exit 1
-    for script in offline http etcd msgpack data; do runs[$script]+="$release "; done
-    for script in commands secure cluster added-in-0.{6,7,8,9}.0; do
-        [[ $script == added-in-* ]] && is_before "$release" "${script#added-in-}" && continue
-        runs[$script]+="$release mixed-$release "
-    done
-done
-for script in "${!runs[@]}"; do runs[$script]+=current; done
+# The runs of each script. `mixed` has the commands of the last release, and the nodes of this build.
+declare -A programs=([earlier]=$earlier [mixed]=$earlier [current]=$consens) runs=()
+for script in offline http etcd msgpack data; do runs[$script]='earlier current'; done
+for script in commands secure cluster added-in-0.{6,7,8,9}.0; do runs[$script]='earlier mixed current'; done
 scripts=("${!runs[@]}")
 cd "$work" || exit 1
 free_ports $((5 * ${#scripts[@]}))
@@ -31,8 +22,8 @@ record() { # script, ports
     for run in ${runs[$1]}; do
         mkdir -p "$run"
         server=consens
-        [[ $run != mixed-* ]] || server=$consens
-        "$same/record.py" "${programs[${run#mixed-}]}" "$work/$1" "$2" "$same/$1.txt" "$server" >"$run/$1" || return
+        [[ $run != mixed ]] || server=$consens
+        "$same/record.py" "${programs[$run]}" "$work/$1" "$2" "$same/$1.txt" "$server" >"$run/$1" || return
     done
 }
 for i in "${!scripts[@]}"; do
@@ -49,12 +40,8 @@ compare() { # WHAT LIST EARLIER CURRENT [OTHER-LIST...]
     "$same/compare.py" "${@:2}"
     is "$1: all differences are on the lists" 0 $?
 }
-for release in "${releases[@]}"; do
-    lists=() # of this release, and of the later ones
-    for later in "${!COMMITS[@]}"; do is_before "$later" "$release" || lists+=("$same/since-$later.txt"); done
-    compare "since $release" "$same/since-$release.txt" "$release" current "${lists[@]}"
-    compare "$release's commands" "$same/commands-of-$release.txt" "$release" "mixed-$release" "${lists[@]}" "$same/commands-of-0.10.0.txt"
-done
+compare "since $release" "$same/since-$release.txt" earlier current
+compare "$release's commands" "$same/commands-of-$release.txt" earlier mixed "$same/since-$release.txt"
 
 # Each command of the help, and each subcommand of its usage lines, such as `member rm|promote`.
 subcommands() { # program
@@ -64,19 +51,17 @@ subcommands() { # program
         "$1" help "$command" | grep -oP "^(usage:| {6}) consens $command \\K[a-z|]+" | tr '|' '\n' | sed "s/^/$command /"
     done
 }
-for release in "${releases[@]}"; do
-    subcommands "${programs[$release]}" >all
-    like "$release has $(wc -l <all) commands and subcommands" '^member demote$' "$(<all)"
-    is "... and each has run against this build's nodes, or needs none" '' "$(while read -r command; do
-        grep -qE "^ \"~?\\$ .*consens ${command}[ \"]" "mixed-$release"/* "$release/offline" || echo "$command"
-    done <all)"
-done
+subcommands "$earlier" >all
+like "$release has $(wc -l <all) commands and subcommands" '^member demote$' "$(<all)"
+is "... and each has run against this build's nodes, or needs none" '' "$(while read -r command; do
+    grep -qE "^ \"~?\\$ .*consens ${command}[ \"]" mixed/* earlier/offline || echo "$command"
+done <all)"
 
 # notices WHAT SCRIPT SED: the comparison fails once this edit is made to the results.
 notices() {
     rm -rf edited && cp -r current edited && sed -i "$3" "edited/$2"
     like "the comparison notices $1" "^(changed|added) :: $2: " \
-        "$("$same/compare.py" "$same/since-$release.txt" "$release" edited "${lists[@]}")"
+        "$("$same/compare.py" "$same/since-$release.txt" earlier edited)"
 }
 notices 'another exit code' commands 's/"exit": 3/"exit": 4/'
 notices 'another escape in the output of watch' commands 's/a\\\\x20b/a b/'

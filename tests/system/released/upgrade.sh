@@ -1,16 +1,14 @@
 #!/usr/bin/env bash
 # A secure cluster of 0.10.0 is upgraded node by node, while a client with a token writes, renews a lease of
-# etcd's API and holds a lock. The earlier release opens all that this one has written, as long as it has the cluster's
-# level. FROM=COMMIT chooses another release.
+# etcd's API and holds a lock.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=$("$here/../released/build.sh" "${FROM:-f8d4873}") || exit 1
+earlier=$("$here/../released/build.sh" f8d4873) || exit 1
 release=$("$earlier" version | cut -d' ' -f2)
-declare -A LEVELS=([0.5.0]='5 5 5' [0.6.0]='6 6 6' [0.7.0]='6 6 6' [0.8.0]='6 6 6' [0.9.0]='6 6 6' [0.10.0]='6 6 6')
-current=$consens
+own=$("$consens" version | cut -d' ' -f2)
 TTL=10
 cd "$work" || exit 1
 
@@ -38,26 +36,31 @@ is_whole() { [ "$(as_root "$(url 0)/-/status" "$(url 1)/-/status" "$(url 2)/-/st
     grep -oE '"failures_tolerated": ?1' | wc -l)" = 3 ] && all_ready; }
 stop() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; }
 has_written() { [ "$(wc -l <acknowledged)" -ge "$1" ]; }
+spreads_large_value() { # node
+    local i
+    head -c 1000000 /dev/urandom >large && as_root -f "$(url "$1")/large" -T large || return 1
+    for i in 0 1 2; do as_root "$(url $i)/large" | cmp - large || return 1; done
+}
 
-restart() { # node, program, release
+upgrade() { # node
     stop "$1"
     is "n$(($1 + 1)) stops" 0 $?
-    consens=$2 start "$1"
+    start "$1"
     succeeds '... and is healthy again' until_true 60 is_whole
-    is "... and runs as $3" "$3" "$(field "$1" version)"
+    is "... and runs as $own" "$own" "$(field "$1" version)"
     succeeds '... and leads' until_true 30 quietly cli "$earlier" root leader "n$(($1 + 1))"
     succeeds '... and the client goes on writing' until_true 30 has_written $(($(wc -l <acknowledged) + 2))
+    succeeds '... and a large value reaches all nodes' spreads_large_value "$1"
 }
-upgrade() { restart "$1" "$current" "$("$current" version | cut -d' ' -f2)"; }
 
-start_replica() { # program
-    spawn_node 3 "$1" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
+start_replica() {
+    spawn_node 3 "$consens" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
         --join="$(url 0)" --replica
     until_true 60 quietly curl -fs -m 5 --oauth2-bearer "$(<app)" "https://127.0.0.1:$new_port/app/leased"
 }
 
 # ---- tokens and leases of the earlier release ----
-until_true 60 is_whole && until_true 30 has_levels "${LEVELS[$release]}"
+until_true 60 is_whole && until_true 30 has_levels '6 6 6'
 is "three nodes of $release are at its level" 0 $?
 add_token "$earlier" app --write app/
 add_token "$earlier" revoked --admin
@@ -84,43 +87,31 @@ helpers+=("$holder" "$renewer")
 # ---- two nodes are upgraded, and write snapshots, changes of members and a backup ----
 upgrade 0
 upgrade 1
-is_known=true
-[[ $release != 0.[567].0 ]] || is_known=false
-has_reports() { as_root "$(url 0)/-/members" | jq -e "[.members[].report != null] == [true, true, $is_known]"; }
-succeeds "the state of the node of $release is known: $is_known" until_true 30 has_reports
+has_reports() { as_root "$(url 0)/-/members" | jq -e 'all(.members[]; .report != null)'; }
+succeeds "the state of the node of $release is known" until_true 30 has_reports
 is '... and it takes no offense at the reports of the others' '' \
     "$(as_root "$(url 2)/-/status" | jq -r '.warnings[] | select(test("rejected"))')"
-if $is_known; then
-    own=$("$current" version | cut -d' ' -f2)
-    names_release() { as_root "$(url 2)/-/status" | grep -F "n1 runs release $own, and n3 runs $release"; }
-    succeeds "... and names their release, $own" until_true 30 names_release
-fi
-add_token "$current" mixed --write app/
+names_release() { as_root "$(url 2)/-/status" | grep -F "n1 runs release $own, and n3 runs $release"; }
+succeeds "... and names their release, $own" until_true 30 names_release
+add_token "$consens" mixed --write app/
 succeeds "a token from this release works on $release" curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
-succeeds 'a replica of this release joins' start_replica "$current"
-succeeds 'a voter is demoted' until_true 30 quietly cli "$current" root member demote n1
-succeeds '... and promoted' until_true 30 quietly cli "$current" root member promote n1
+succeeds 'a replica of this release joins' start_replica
+succeeds 'a voter is demoted' until_true 30 quietly cli "$consens" root member demote n1
+succeeds '... and promoted' until_true 30 quietly cli "$consens" root member promote n1
 for port in "${ports[0]}" "${ports[1]}" "$new_port"; do
     succeeds 'a node of this release saves a backup' \
-        "$current" snapshot save backup --endpoints "tcp://127.0.0.1:$((port + 20000))" --token-file root --timeout 30s
+        "$consens" snapshot save backup --endpoints "tcp://127.0.0.1:$((port + 20000))" --token-file root --timeout 30s
 done
 is '... and each has a snapshot' 3 "$(find consens-data/n[12] replica -name 'snapshot-[0-9]*' -printf '%h\n' | sort -u | wc -l)"
-is 'the cluster stays at its level' "${LEVELS[$release]}" "$(levels)"
-
-# ---- The earlier release opens all of it. ----
-succeeds "$release restores the backup" "$earlier" snapshot restore backup --data restored
-stop 3
-succeeds "$release recovers a directory that this release has created" \
-    "$earlier" recover recovered --node n4 --http "127.0.0.1:$new_port" --data replica
-succeeds '... and runs on it' start_replica "$earlier"
-succeeds 'the replica is removed' until_true 30 quietly cli "$current" root member rm n4
+is 'the cluster stays at its level' '6 6 6' "$(levels)"
+succeeds 'the replica is removed' until_true 30 quietly cli "$consens" root member rm n4
 
 # ---- the whole upgrade ----
 upgrade 2
 until_true 30 has_levels '7 7 7'
 is 'after the last upgrade the cluster is at level 7' '7 7 7' "$(levels)"
 succeeds "$release saves a backup of the upgraded cluster" cli "$earlier" root snapshot save upgraded
-succeeds '... which this release restores' "$current" snapshot restore upgraded --data restored-later
+succeeds '... which this release restores' "$consens" snapshot restore upgraded --data restored-later
 touch stop
 wait "$holder"
 is 'the lock was held throughout, and no write failed' '0 ' "$? $(<lock.log)"

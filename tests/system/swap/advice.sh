@@ -196,16 +196,5 @@ mixed() {
     has '... and is finished' 1 1
 }
 
-releases() {
-    local older lagging
-    older=$("$here/../released/build.sh" f92b13d) || exit 1 # 0.7.0
-    for lagging in 0 1; do # the first member runs the older release
-        begin 3 && stop "$lagging" && put 2 newer && stop
-        consens=$older run_as consens 0
-        run_as consens 1 && run_as consens 2
-        has "member $lagging lags in a swap of two releases" "$lagging" newer
-    done
-}
-
 parts=${PARTS:-rollback forced corrupt restored}
-for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed releases both_served}; do "$part"; done
+for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed both_served}; do "$part"; done

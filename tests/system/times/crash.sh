@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# After a crash of all nodes, each has the times that it had saved. Release 0.8.0 reads them too.
+# After a crash of all nodes, each has the times that it had saved.
 # needs: more time (test_times_crash and test_service_timeline)
-released=$(realpath "$("$(dirname "$0")/../../released/build.sh" a808278)") || exit 1
 # shellcheck source=tests/system/times/lib.sh
 . "$(dirname "$0")/lib.sh"
 have_saved() { [ "$(find . -name times | wc -l)" = 3 ]; }
@@ -21,8 +20,3 @@ until_true 30 all_ready
 mark 0 1 2 >out
 for i in 0 1 2; do is "node $i has its times after the crash" 'blue red' "$(colors $i)"; done
 is '... and history lists the same' "$listed" "$(on 0 history app/color)"
-
-stop 0
-consens=$released start 0
-until_true 30 all_ready
-is 'release 0.8.0 reads the file' 'blue red' "$(colors 0)"

@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
-# A node that was frozen, has crashed, had no quorum or is too old refuses a time, and the command asks the others.
-# needs: releases
-released=$(realpath "$("$(dirname "$0")/../../released/build.sh" f92b13d)") || exit 1
+# A node that was frozen, has crashed or had no quorum refuses a time, and the command asks the others.
+# needs: time
 # shellcheck source=tests/system/times/lib.sh
 . "$(dirname "$0")/lib.sh"
 pass_seconds() { until_true 10 has_come $(($(now_ms) / 1000 + $1)); }
-export CONSENS_MAX_LEVEL=6 # the last that 0.7.0 reads
 start_cluster 3
 put_until 0 app/color blue >out
 blue=$(mark 0 1 2)
@@ -46,12 +44,6 @@ until_true 30 all_ready
 like 'no node knows a time without a quorum' '^4: .*no node that was reached' "$(outcome on "$leader" ls --at "$alone")"
 
 stop 1
-consens=$released start 1
-until_true 30 all_ready
-is 'release 0.7.0 starts beside the file' green "$(get_until 1 app/color)"
-like '... and the command passes it over' '^0: .* blue$' "$(outcome on 1 get app/color --at "$blue")"
-like '... or explains' '^4: .*before release 0.8.0 records no times' "$(CONSENS_DISCOVERY=off outcome on 1 ls --at "$blue")"
-stop 1
 start 1
 until_true 30 all_ready
-is '... and the file outlasts it' green "$(get_until 1 "app/color?at=$green")"
+is 'the times outlast a restart' green "$(get_until 1 "app/color?at=$green")"
