@@ -10,7 +10,7 @@ for try in $tries; do
 
     for i in 3 4 5; do elsewhere $i all; done
     for i in 3 4 5; do halts_as_clone $i; done
-    until_true 5 grep -q event=clone_heard "$work"/node-[012].log
+    until_true 5 grep -q 'warning_begins name=clone' "$work"/node-[012].log
     is "production logs it" 0 $?
     like "and warns" "a clone of the data directory of" "$(for i in 0 1 2; do field $i warnings; done)"
     rm "$work/node-3.log"

@@ -4,6 +4,7 @@
  */
 #include "node/running/operator_log.h"
 
+#include "node/running/warning_log.h"
 #include "replica/internal.h"
 #include "unit/support/nodes.h"
 
@@ -25,6 +26,7 @@ static struct settings settings = {
     .node_count = 3,
     .nodes = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}}};
 static struct operator_log told;
+static struct warning_log *warnings; // NULL: they are not logged
 static char said[4096];
 
 /* `said`: the lines for what has changed since the last call. */
@@ -36,11 +38,20 @@ static void tell(const struct nodes *nodes, uint32_t seat)
     assert_int_equal(dup2(fileno(file), STDERR_FILENO), STDERR_FILENO);
     settings.node_index = seat;
     operator_log_update(&told, nodes->node[seat].replica, &settings, nodes->now_ms);
+    if (warnings != NULL) {
+        warning_log_update(warnings, nodes->node[seat].service, nodes->now_ms);
+    }
     assert_int_equal(dup2(before, STDERR_FILENO), STDERR_FILENO);
     (void)close(before);
     rewind(file);
     said[fread(said, 1, sizeof said - 1, file)] = '\0';
     (void)fclose(file);
+}
+
+static void tell_after(struct nodes *nodes, uint64_t ms)
+{
+    nodes->now_ms += ms;
+    tell(nodes, 0);
 }
 
 static bool passes(void *context, const struct nodes_frame *frame)
@@ -138,11 +149,14 @@ static void a_snapshot_that_cannot_be_written_is_a_warning(void **state)
     struct nodes *nodes = nodes_new(1);
     struct replica *replica = nodes->node[0].replica;
     told = (struct operator_log){0};
+    warnings = &(struct warning_log){0};
     struct snapshot_notice notice = {.kind = NOTICE_ABORTED, .message = "no room"};
     replica_on_snapshot(replica, &notice, nodes->now_ms);
     tell(nodes, 0);
-    assert_non_null(strstr(said, " warn event=snapshots_fail text=\"no room\"\n"));
-    tell(nodes, 0);
+    tell_after(nodes, 1000);
+    assert_non_null(strstr(said, " warn event=warning_begins name=snapshots text="));
+    assert_non_null(strstr(said, "the log keeps growing: no room. "));
+    tell_after(nodes, 1000);
     assert_string_equal(said, ""); // once
     uint64_t ask = nodes_ask(nodes, 0, OP_STATUS);
     assert_int_equal(nodes_status_of(nodes, ask), CS_OK);
@@ -151,8 +165,34 @@ static void a_snapshot_that_cannot_be_written_is_a_warning(void **state)
         strstr((const char *)status->data, "the log keeps growing: no room. "));
     notice.kind = NOTICE_FINISHED;
     replica_on_snapshot(replica, &notice, nodes->now_ms);
+    tell_after(nodes, 5000);
+    assert_non_null(strstr(said, " info event=warning_ends name=snapshots "));
+    warnings = NULL;
+    nodes_free(&nodes);
+}
+
+static void new_advice_is_logged_once_it_has_lasted_a_second(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new(1);
+    struct replica_settings *own = &nodes->node[0].replica->settings;
+    told = (struct operator_log){0};
+    warnings = &(struct warning_log){0};
+    own->swap_advice = "start n2";
     tell(nodes, 0);
-    assert_non_null(strstr(said, " info event=snapshots_go_on\n"));
+    tell_after(nodes, 1000);
+    assert_non_null(strstr(said, "event=warning_begins name=advice text=\"start n2\"\n"));
+    own->swap_advice = "start n3";
+    tell_after(nodes, 1000);
+    own->swap_advice = "start n4";
+    tell_after(nodes, 1000);
+    assert_string_equal(said, "");
+    tell_after(nodes, 1000);
+    assert_non_null(
+        strstr(said, "event=warning_changes name=advice text=\"start n4\"\n"));
+    tell_after(nodes, 1000);
+    assert_string_equal(said, "");
+    warnings = NULL;
     nodes_free(&nodes);
 }
 
@@ -163,6 +203,7 @@ int main(void)
         cmocka_unit_test(entries_that_gave_way_to_others_are_told),
         cmocka_unit_test(snapshots_are_told_once_a_minute),
         cmocka_unit_test(a_snapshot_that_cannot_be_written_is_a_warning),
+        cmocka_unit_test(new_advice_is_logged_once_it_has_lasted_a_second),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* Room on the disk for the next snapshot (S4): the keeper says how much is free. */
 #include "replica/internal.h"
+#include "service/reports/warning_kinds.h"
 #include "unit/support/nodes.h"
 #include "wire/branches.h"
 
@@ -152,6 +153,19 @@ static void a_refusal_names_the_disk_and_the_limit_is_a_metric(void **state)
     nodes_free(&nodes);
 }
 
+static bool warns_of_small_volume(const struct nodes *nodes)
+{
+    struct cs_buffer list = {0};
+    service_collect_warnings(nodes->node[0].service, &list);
+    struct cs_view rest = view_of_buffer(&list);
+    bool warns = false;
+    for (const char *kind, *text; warning_kinds_next(&rest, &kind, &text);) {
+        warns |= strcmp(kind, "small_volume") == 0;
+    }
+    buffer_fini(&list);
+    return warns;
+}
+
 static void a_disk_that_others_have_filled_does_not_stop_the_cluster(void **state)
 {
     (void)state;
@@ -159,18 +173,17 @@ static void a_disk_that_others_have_filled_does_not_stop_the_cluster(void **stat
     struct nodes *nodes = begin(&disk);
     struct replica *replica = nodes->node[0].replica;
     const struct command put = {.op.number = OP_PUT, .op.key = view_of_text("k")};
-    struct error warning;
     answer(nodes, &disk, 0);
     assert_int_not_equal(replica_check_space(replica, &put), CS_MEMORY_FULL);
     assert_true(disk.limit.snapshot_bytes > 0);
-    assert_true(warnings_add_volume(replica, &warning));
+    assert_true(warns_of_small_volume(nodes));
     replica->saving.retry_at_ms = UINT64_MAX; // a snapshot was given up
     answer(nodes, &disk, MEBIBYTE);
     assert_true(replica->saving.retry_at_ms == UINT64_MAX);
     answer(nodes, &disk, 260 * MEBIBYTE);
     assert_int_equal(replica->saving.retry_at_ms, 0);
     assert_int_equal(disk.limit.snapshot_bytes, 0);
-    assert_false(warnings_add_volume(replica, &warning));
+    assert_false(warns_of_small_volume(nodes));
     nodes_free(&nodes);
 }
 

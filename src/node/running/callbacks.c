@@ -213,11 +213,11 @@ static void describe(void *engine, struct security_stats *out)
     const struct engine *own = engine;
     realm_explain(&own->realm, clock_now_ms(), &out->warnings[NODE_STATS_WARNING_REALM]);
     out->warnings[NODE_STATS_WARNING_RESTORE] =
-        own->starting->notices[WARNING_OF_RESTORE].shown;
+        own->starting->warnings[WARNING_OF_RESTORE];
     out->warnings[NODE_STATS_WARNING_RECOVER] =
-        own->starting->notices[WARNING_OF_RECOVER].shown;
+        own->starting->warnings[WARNING_OF_RECOVER];
     out->warnings[NODE_STATS_WARNING_CLUSTERS] =
-        own->starting->notices[WARNING_OF_CLUSTERS].shown;
+        own->starting->warnings[WARNING_OF_CLUSTERS];
     descriptors_explain(&out->warnings[NODE_STATS_WARNING_FILES]);
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         const struct peers_sent sent = peers_sent_to(own->peers, seat);

@@ -1,19 +1,12 @@
 #include "node/running/operator_log.h"
 
-#include "base/digest.h"
 #include "base/error.h"
 #include "base/log.h"
 #include "kv/history/history.h"
 #include "service/members/advice.h"
-#include "service/members/clones.h"
-#include "service/members/levels.h"
 #include "service/members/member_set.h"
-#include "service/reports/health.h"
-
-#include <string.h>
 
 enum {
-    ADVICE_EVERY_MS = 1000,
     SURVIVOR_AFTER_MS = 5000, // without a quorum; restarts must not suggest a recovery
     SNAPSHOTS_EVERY_MS = 60 * 1000, // minimum interval between snapshot summaries
 };
@@ -78,16 +71,6 @@ static void log_replaced_entries(struct operator_log *logged,
     }
 }
 
-static void log_other_release(struct operator_log *logged, const struct replica *replica)
-{
-    const char *why = replica_other_release(replica);
-    if (why != NULL && !logged->has_logged_release) {
-        logged->has_logged_release = true;
-        log_line(LOG_LEVEL_WARN, "event=frames_refused reason=other_release");
-        log_text(LOG_LEVEL_WARN, WARNING_OTHER_RELEASE, why);
-    }
-}
-
 static void
 log_snapshots(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
 {
@@ -101,116 +84,6 @@ log_snapshots(struct operator_log *logged, const struct replica *replica, uint64
              (unsigned long long)replica_storage_of(replica).snapshot_bytes);
     logged->snapshots = stats->snapshots;
     logged->snapshots_next_ms = now_ms + SNAPSHOTS_EVERY_MS;
-}
-
-static void log_snapshot_failure(struct operator_log *logged,
-                                 const struct replica *replica)
-{
-    const char *why = replica_storage_of(replica).snapshot_error;
-    if ((why != NULL) == logged->is_snapshot_failing) {
-        return;
-    }
-    logged->is_snapshot_failing = why != NULL;
-    if (why != NULL) {
-        log_line(LOG_LEVEL_WARN, "event=snapshots_fail text=\"%s\"", why);
-    } else {
-        log_line(LOG_LEVEL_INFO, "event=snapshots_go_on");
-    }
-}
-
-static void log_small_volume(struct operator_log *logged, const struct replica *replica)
-{
-    struct error warning;
-    bool is_small = warnings_add_volume(replica, &warning);
-    if (is_small && !logged->is_volume_small) {
-        log_line(LOG_LEVEL_WARN, "event=disk_too_small text=\"%s\"", warning.text);
-    }
-    logged->is_volume_small = is_small;
-    bool is_confined = warnings_add_confined(replica, &warning);
-    if (is_confined && !logged->is_confined) {
-        log_line(LOG_LEVEL_WARN, "event=volume_full text=\"%s\"", warning.text);
-    }
-    logged->is_confined = is_confined;
-}
-
-static void log_ignored_tokens(struct operator_log *logged,
-                               const struct replica *replica,
-                               const struct settings *settings)
-{
-    if (settings_security(settings) == SETTINGS_OPEN && !logged->has_logged_tokens &&
-        kv_user_count(replica_state(replica)) > 0) {
-        logged->has_logged_tokens = true;
-        log_line(
-            LOG_LEVEL_WARN, "event=tokens_ignored text=\"%s\"",
-            settings->as_etcd.is_on
-                ? "the data holds tokens, but their rights do not apply on a node that "
-                  "starts as etcd: its flags decide who is admitted"
-                : WARNING_TOKENS_IGNORED);
-    }
-}
-
-static void log_differing_states(struct operator_log *logged,
-                                 const struct replica *replica)
-{
-    uint32_t differing = replica_differing(replica);
-    if ((differing & ~logged->differing) != 0) {
-        struct error names = {0};
-        list_names(replica, differing, &names);
-        log_line(LOG_LEVEL_ERROR, "event=states_differ nodes=%s", names.text);
-        log_message(WARNING_DIFFERS, replica_own_name(replica), names.text);
-    }
-    logged->differing = differing;
-}
-
-/* Logs advice only after two checks agree, so that starting nodes have time to connect. */
-static void
-log_advice(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
-{
-    if (now_ms < logged->advice_next_ms) {
-        return;
-    }
-    struct error advice = {0};
-    uint64_t seen = advice_add(replica, &advice)
-                        ? digest_128(advice.text, strlen(advice.text), 0).low
-                        : 0;
-    if (seen == logged->advice_seen && seen != logged->advice) {
-        logged->advice = seen;
-        if (seen != 0) {
-            log_line(LOG_LEVEL_WARN, "event=operator_needed");
-            log_text(LOG_LEVEL_WARN, "%s", advice.text);
-        }
-    }
-    logged->advice_seen = seen;
-    logged->advice_next_ms = now_ms + ADVICE_EVERY_MS;
-}
-
-/* Logs the warning unless it is empty or was logged last. */
-static void log_once(const char *event, const struct error *warning, uint64_t *logged)
-{
-    size_t bytes = strlen(warning->text);
-    uint64_t digest = bytes > 0 ? digest_128(warning->text, bytes, 0).low : 0;
-    if (digest != 0 && digest != *logged) {
-        log_line(LOG_LEVEL_WARN, "event=%s text=\"%s\"", event, warning->text);
-    }
-    *logged = digest;
-}
-
-static void
-log_warnings(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
-{
-    if (now_ms < logged->warnings_next_ms) {
-        return;
-    }
-    struct error running = {0};
-    struct error refused = {0};
-    (void)clones_add_running(replica, &running);
-    (void)clones_add_refused(replica, &refused);
-    log_once("clone_heard", &running, &logged->clones);
-    log_once("address_refused", &refused, &logged->refused);
-    struct error passed = {0};
-    (void)levels_add_passed(replica, &passed);
-    log_once("max_level_passed", &passed, &logged->passed);
-    logged->warnings_next_ms = now_ms + ADVICE_EVERY_MS;
 }
 
 /*
@@ -248,15 +121,8 @@ void operator_log_update(struct operator_log *logged,
 {
     log_quorum(logged, replica, now_ms);
     log_survivor(logged, replica, now_ms);
-    log_advice(logged, replica, now_ms);
-    log_warnings(logged, replica, now_ms);
     log_replaced_entries(logged, replica);
-    log_other_release(logged, replica);
     log_snapshots(logged, replica, now_ms);
-    log_snapshot_failure(logged, replica);
-    log_small_volume(logged, replica);
-    log_ignored_tokens(logged, replica, settings);
-    log_differing_states(logged, replica);
     log_history_cut(logged, replica, settings, now_ms);
 }
 

@@ -1,6 +1,6 @@
 /*
  * operator_log.h - logs the state changes that matter to operators: quorum lost or regained,
- * entries replaced, frames of another release refused, snapshots, differing states.
+ * entries replaced, snapshots, a full history. The status's warnings are logged by warning_log.h.
  *
  * Thread: engine only.
  */
@@ -14,23 +14,10 @@ struct operator_log {            // the state that was last logged
     uint64_t no_quorum_since_ms; // 0 while there is a quorum
     uint64_t survivor_since_ms;  // that time, once `survivor` has been logged for it
     uint64_t entries_replaced;
-    bool has_logged_release; // only once: such frames arrive many times a second
     uint64_t snapshots;
     uint64_t snapshots_next_ms; // rate limit: a busy node takes several a second
-    bool is_snapshot_failing;
-    bool is_volume_small;
-    bool is_confined;
-    bool has_logged_tokens;
-    uint32_t differing; // replica_differing()
-    uint64_t warnings_next_ms;
-    uint64_t clones;  // digest of the warning last logged; 0 if none
-    uint64_t refused; // likewise
-    uint64_t passed;  // likewise
-    uint64_t advice_next_ms;
-    uint64_t advice_seen;  // digest of the advice at the last check; 0 if none
-    uint64_t advice;       // digest of the advice last logged
-    uint64_t cut_revision; // of the history's last cut
-    uint64_t next_cut_ms;  // no cut is logged before
+    uint64_t cut_revision;      // of the history's last cut
+    uint64_t next_cut_ms;       // no cut is logged before
 };
 
 /* Logs the changes since the previous call. Call it after each turn. */

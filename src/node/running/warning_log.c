@@ -1,19 +1,29 @@
-/*
- * The status shows only present warnings, so the log records when each began and ended. Both lines
- * are delayed, so that a flapping warning cannot flood the log.
- */
 #include "node/running/warning_log.h"
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "service/reports/warning_kinds.h"
 
 #include <stdio.h>
 
 enum { EVERY_MS = 1000, GONE_MS = 5000 };
 
+// The remedy in these texts follows the situation. Other texts vary only in their figures.
+#define LOGGED_ON_CHANGE "address advice clone clusters recover restore states_differ "
+
+/* Identifies the text of a warning as far as a change deserves a new line. Never 0. */
+static uint64_t version_of(const char *name, const char *text)
+{
+    return warning_kinds_has(LOGGED_ON_CHANGE, view_of_text(name))
+               ? digest_64(text, strlen(text), 0) | 1
+               : 1;
+}
+
 /* Also names the caller that likely causes it. A double quote would end the field `text`. */
-static void
-log_beginning(const struct service *service, const char *name, const char *text)
+static void log_warning(const struct service *service,
+                        const char *event,
+                        const char *name,
+                        const char *text)
 {
     struct error quoted = {0};
     (void)error_set(&quoted, "%s", text);
@@ -23,8 +33,10 @@ log_beginning(const struct service *service, const char *name, const char *text)
     for (char *quote = quoted.text; (quote = strchr(quote, '"')) != NULL;) {
         *quote = '\'';
     }
-    log_line(LOG_LEVEL_WARN, "event=warning_begins name=%s%s text=\"%s\"", name,
-             (const char *)caller.data, quoted.text);
+    bool returns_wrong_data = strcmp(name, "states_differ") == 0;
+    log_line(returns_wrong_data ? LOG_LEVEL_ERROR : LOG_LEVEL_WARN,
+             "event=%s name=%s%s text=\"%s\"", event, name, (const char *)caller.data,
+             quoted.text);
     buffer_fini(&caller);
 }
 
@@ -59,10 +71,14 @@ void warning_log_update(struct warning_log *logged,
     struct cs_view rest = view_of_buffer(&list);
     for (const char *name, *text; warning_kinds_next(&rest, &name, &text);) {
         struct seen_warning *seen = note(logged, name, now_ms);
-        if (!seen->is_logged && now_ms > seen->first_ms) {
-            seen->is_logged = true;
-            log_beginning(service, name, text);
+        uint64_t version = version_of(name, text);
+        if (version == seen->version && version != seen->logged_version) {
+            log_warning(service,
+                        seen->logged_version == 0 ? "warning_begins" : "warning_changes",
+                        name, text);
+            seen->logged_version = version;
         }
+        seen->version = version;
     }
     buffer_fini(&list);
     for (uint32_t i = logged->count; i-- > 0;) {
@@ -70,7 +86,7 @@ void warning_log_update(struct warning_log *logged,
         if (now_ms < seen->last_ms + GONE_MS) {
             continue;
         }
-        if (seen->is_logged) {
+        if (seen->logged_version != 0) {
             log_line(LOG_LEVEL_INFO, "event=warning_ends name=%s after_ms=%llu",
                      seen->name, (unsigned long long)(seen->last_ms - seen->first_ms));
         }

@@ -1,7 +1,9 @@
 /*
- * warning_log.h - logs when a warning of the status begins and ends.
+ * warning_log.h - logs when a warning of the status begins, changes its remedy, and ends. No other
+ * code logs these warnings.
  *
- * A warning must last a second to begin, and be gone for five to end, which bounds the rate.
+ * A text must last a second to be logged, and a warning must be gone for five to end, so that a
+ * flapping warning cannot flood the log.
  *
  * Thread: engine only.
  */
@@ -16,7 +18,8 @@ struct seen_warning {
     char name[32];
     uint64_t first_ms;
     uint64_t last_ms;
-    bool is_logged;
+    uint64_t version;        // of its text at the last check
+    uint64_t logged_version; // 0: not logged yet
 };
 
 struct warning_log {

@@ -398,7 +398,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
                                                       : NULL,
-        .swap_advice = engine->starting->notices[WARNING_OF_SWAP].shown.text,
+        .swap_advice = engine->starting->warnings[WARNING_OF_SWAP].text,
         .expects_returning = engine->settings->is_rejoin,
         .rejoin.is_replaced = starting_has(engine->starting, DISK_REPLACED),
         .is_unlisted = engine->settings->is_unlisted,

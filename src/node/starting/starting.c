@@ -15,7 +15,7 @@
 #include "node/swap/takeover_import.h"
 #include "paxos/member.h"
 
-enum { WATCH_EVERY_MS = 100, STABLE_MS = 1000 };
+enum { WATCH_EVERY_MS = 100 };
 
 static bool *facts_of(struct starting *starting)
 {
@@ -358,29 +358,16 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
 
 /* ---- while the node runs ---- */
 
-/* Shows each warning, and logs it once it has stayed the same for a second. */
-static void notify(struct engine *engine, const struct start_plan *plan, uint64_t now_ms)
+/* Sets the texts that the status shows as warnings. */
+static void explain_warnings(struct engine *engine, const struct start_plan *plan)
 {
-    static const char *const EVENTS[START_WARNINGS] = {
-        "cluster_in_doubt", "restore_setting", "recover_setting"};
-    struct error text;
+    struct starting *starting = engine->starting;
     for (size_t i = 0; i < START_WARNINGS; i++) {
-        struct start_notice *notice = &engine->starting->notices[i];
-        if (plan->warnings[i] == WHY_NONE) {
-            notice->shown.text[0] = '\0';
-            continue;
-        }
-        (void)disk_facts_explain(&engine->starting->found, plan->warnings[i],
-                                 replica_book(engine->replica), &text);
-        if (strcmp(text.text, notice->shown.text) != 0) {
-            *notice = (struct start_notice){.shown = text, .changed_ms = now_ms};
-        }
-        // The advice of a swap is logged like any other (operator_log.c).
-        if (i != WARNING_OF_SWAP && !notice->is_logged &&
-            now_ms >= notice->changed_ms + STABLE_MS) {
-            notice->is_logged = true;
-            log_line(LOG_LEVEL_WARN, "event=%s", EVENTS[i]);
-            log_text(LOG_LEVEL_WARN, "%s", text.text);
+        starting->warnings[i].text[0] = '\0';
+        if (plan->warnings[i] != WHY_NONE) {
+            (void)disk_facts_explain(&starting->found, plan->warnings[i],
+                                     replica_book(engine->replica),
+                                     &starting->warnings[i]);
         }
     }
 }
@@ -426,7 +413,7 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
         peer_facts_step(peer_facts, engine->replica, &engine->membership.seating, now_ms);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
-        notify(engine, &plan, now_ms);
+        explain_warnings(engine, &plan);
     }
     act(engine, &plan);
 }

@@ -12,12 +12,6 @@
 
 struct engine;
 
-struct start_notice {
-    struct error shown; // in the status; "": nothing
-    uint64_t changed_ms;
-    bool is_logged;
-};
-
 struct starting { // begins as zero, and lasts as long as the process
     struct disk_facts found;
     enum start_action next; // is done before the log is opened
@@ -27,8 +21,8 @@ struct starting { // begins as zero, and lasts as long as the process
     bool is_reseated;        // the next run takes the own seat of `book` (Z6)
     struct address_book book;
     struct restore_setting restore_setting;
-    struct start_notice notices[START_WARNINGS];
-    uint64_t watch_ms; // of the next regular step
+    struct error warnings[START_WARNINGS]; // for the status; "": none
+    uint64_t watch_ms;                     // of the next regular step
     // While the node runs on a stage (Z14):
     struct paxos_id former; // the cluster of the old files
     struct files old_files; // read-only: `consens recover` may read them meanwhile

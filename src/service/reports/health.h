@@ -27,13 +27,6 @@ uint32_t warnings_collect(const struct replica *replica,
                           const struct security_stats *stats,
                           struct cs_buffer *out);
 
-/* The node also logs these warnings. */
-#define WARNING_TOKENS_IGNORED                                                           \
-    "the data holds tokens, but this node has no secret, so everybody can read and "     \
-    "write all keys. Set cluster/secret and restart it. To run without a secret and "    \
-    "without this warning, remove all tokens first"
-bool warnings_add_volume(const struct replica *replica, struct error *out); // false: none
-bool warnings_add_confined(const struct replica *replica, struct error *out);
 /* %s, %s: the names of its ends. */
 #define WARNING_LINK                                                                     \
     "the link between %s and %s fails, although both run. Check the addresses, "         \
@@ -41,12 +34,6 @@ bool warnings_add_confined(const struct replica *replica, struct error *out);
 /* %s: the reason. */
 #define WARNING_OTHER_RELEASE                                                            \
     "messages from another node are rejected: %s. Run the same release on all nodes"
-/* %s: this node's name; %s: the names of the nodes that differ. */
-#define WARNING_DIFFERS                                                                  \
-    "the state of %s differs from that of %s after the same writes: one of them "        \
-    "returns wrong data. That node halts once a majority contradicts it, so start any "  \
-    "nodes that are down. If none are down, keep the data directories and test the "     \
-    "machines' memory"
 /* %s: the name of the file. */
 #define WARNING_VANISHED                                                                 \
     "%s has vanished from this node's data directory. The node keeps running, but "      \

@@ -32,7 +32,7 @@ case_a_clone_starts_beside_its_member() {
     ack 2 later
     begin 5
     exits 5 'is a clone' 'stop the original first, and start with an empty directory'
-    sees "$(first_to_log event=clone_heard)" 'Stop the clone, or cut it off'
+    sees "$(first_to_log 'warning_begins name=clone')" 'Stop the clone, or cut it off'
     has_all 0 1 2
     end 2
     move_aside 5

@@ -56,7 +56,7 @@ is "the limit is a metric" "$(field 0 bytes_max)" "$(metric 0 consens_state_byte
 is "writes that need no more space go on" ok "$(clients churn 1 160)"
 is "... and while a backup is read slowly" ok "$(clients hold 2 120)"
 is "a backup of the full cluster is made" 200 "$(code "$(url 2)/-/snapshot")"
-is "every snapshot has fitted" "" "$(grep -hE 'snapshots_fail|disk_too_small' "$work"/node-*.log)"
+is "every snapshot has fitted" "" "$(grep -hE 'name=(snapshots|small_volume) ' "$work"/node-*.log)"
 kill_nine 2
 is "... and while the smallest node is down" ok "$(clients churn 0 160)"
 start_on 2
@@ -83,14 +83,14 @@ until_true 30 has_limit_below 0 100000000
 is "ext4: leases are made" 200 "$(clients leases 0)"
 like "ext4: the volume stops the growth" '^507 .* the disk of ' "$(clients fill 0)"
 is "ext4: writes that need no more space go on" ok "$(clients churn 0 240)"
-is "ext4: every snapshot has fitted" "" "$(grep snapshots_fail "$work/node-0.log")"
+is "ext4: every snapshot has fitted" "" "$(grep 'name=snapshots ' "$work/node-0.log")"
 can_be_emptied ext4 0
 end_cluster
 
 # ---- a volume that is too small
 use_tmpfs 0 150M
 start_on 0
-until_true 30 has_logged 0 'event=disk_too_small .* has 1[45][0-9] MiB .* need 2[0-9][0-9] MiB'
+until_true 30 has_logged 0 'name=small_volume .* has 1[45][0-9] MiB .* need 2[0-9][0-9] MiB'
 is "a volume that is too small is named at the start" 0 $?
 end_cluster
 

@@ -44,7 +44,7 @@ start_three
 is "the data is written" ok "$(work 10 "${ports[@]}")"
 put_until 0 secret s3cr3t-value >"$work/out"
 for i in 0 1 2; do until_true 20 owns_reserve "$i" && fill "$i"; done
-for i in 0 1 2; do until_true 20 has_logged "$i" event=volume_full; done
+for i in 0 1 2; do until_true 20 has_logged "$i" 'name=disk_full .*the space that it owns'; done
 # The first report can come while the volume still fills: an allocation that fails gives its space back.
 until_true 20 warns_of_full_disk 0
 is "the status warns" 0 $?
@@ -71,7 +71,7 @@ start_three
 is "... and after all have crashed" ok "$(work 100 "${ports[@]}")"
 until_true 20 has_no_secret
 is "no reused file keeps a deleted value" 0 $?
-is "no node has ever lacked space" "" "$(grep -hE 'event=(disk_full|snapshots_fail|disk_too_small)' "$work"/node-*.log)"
+is "no node has ever lacked space" "" "$(grep -hE 'event=disk_full|name=(snapshots|small_volume) ' "$work"/node-*.log)"
 
 is "the data grows until the reserve is used" "201 507" "$(grow 0 40)"
 is "overwrites still go on" 200 "$(code -T "$work/value" "$(url 0)/more/1")"

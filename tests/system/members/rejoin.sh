@@ -104,7 +104,7 @@ before=$(files 1)
 : >node-2.log
 start 3 0 1 2
 expect_reason 'beside an empty founder, the others wait' 1 'No member responds'
-until_true 20 grep -q operator_needed node-2.log
+until_true 20 grep -q 'warning_begins name=advice' node-2.log
 is 'and no cluster forms' "$(printf '%032d ' 0 0 0)" "$(for i in 0 1 2; do printf '%s ' "$(field $i cluster_id)"; done)"
 stop 0
 rm -r data/n0
