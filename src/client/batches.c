@@ -6,8 +6,8 @@
 static_assert((int)BATCH_TRIES_MAX <= (int)CLIENT_BATCH_REQUESTS_MAX, "protocol.md");
 
 /*
- * A node rejects a whole batch for one operation or option that it does not know, so only those of
- * the first release are merged. None of them blocks or scans.
+ * Only plain requests are merged. None of them blocks or scans, and none has an option for which a
+ * node of another release could reject the whole batch.
  */
 enum batch_kind batches_kind_of(const struct consens_request *request)
 {

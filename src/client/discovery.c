@@ -43,7 +43,7 @@ void discovery_switch(struct discovery *discovery,
 static void ask(struct link *link, uint64_t now_ms)
 {
     struct link_report *report = &link->report;
-    if (link->state == LINK_READY && report->asked_ms == 0 && !report->is_unsupported &&
+    if (link->state == LINK_READY && report->asked_ms == 0 &&
         links_send_operation(link, OP_ENDPOINTS, DISCOVERY_ID)) {
         report->asked_ms = now_ms;
     }
@@ -207,8 +207,7 @@ static void note_identity(struct links *links,
     enum cs_status status = response->result.status;
     identity->is_asked = false;
     identity->has_responded = true;
-    identity->is_withheld =
-        status == CS_MALFORMED || (status == CS_UNAUTHORIZED && links->cluster == 0);
+    identity->is_withheld = status == CS_UNAUTHORIZED && links->cluster == 0;
     if (status == CS_UNAUTHORIZED && links->cluster != 0 && response->id == IDENTITY_ID) {
         link->denial = LINK_DENIED;
         link->report.refusal = "the node needs a valid token, or a user and a password";
@@ -246,7 +245,6 @@ bool discovery_receive(struct discovery *discovery,
         confirm(link, tags, response->result.status, has_report ? &report : NULL);
         return true;
     }
-    link->report.is_unsupported = response->result.status == CS_MALFORMED;
     if (!discovery->is_on || !has_report) {
         return false;
     }

@@ -56,7 +56,7 @@ enum {
 };
 
 struct node_tags {    // of the node that has responded at a URL (wire/endpoints.h)
-    uint64_t process; // 0: its release has none, or the endpoint is no URL
+    uint64_t process; // 0: the endpoint is no URL
     uint64_t cluster; // 0: none yet
 };
 

@@ -71,9 +71,9 @@ struct client_call { // the I/O thread's state of one request
     uint64_t hold_until_ms;     // a node may hold a try until then; 0: never
     bool is_held;               // the node may hold the last try: cancel it if unneeded
     bool is_in_doubt;           // an earlier try may have been applied, or may still be
-    bool omits_newer_options;   // an older node has rejected `leases` or `undoable`
     bool omits_unless_revision; // it is a revision of another cluster
-    bool flips_long_keys;       // see tries_amend()
+    bool omits_undoable;        // see tries_amend()
+    bool needs_long_keys;       // likewise
     bool is_merged;             // the last try is in a batch
     struct outcome outcome;     // of the last refused try; once completed, of the call
 };

@@ -54,7 +54,7 @@ struct link_health {    // of the link's node; see holds.h
 struct link_identity { // the cluster at the other end of a connection
     uint64_t cluster;  // 0: not known
     bool is_restored;  // it began with a backup
-    bool is_withheld;  // the node is too old, or refuses a new client's credential
+    bool is_withheld;  // the node refuses a new client's credential
     bool is_starting;  // the node has responded, but has no cluster or no state yet
     bool is_asked;     // and the response is outstanding
     bool has_responded;
@@ -64,7 +64,6 @@ struct link_identity { // the cluster at the other end of a connection
 struct link_report {     // the responses to `endpoints` on this connection (discovery.h)
     uint64_t asked_ms;   // of the request that has no response yet; 0: none
     bool has_responded;  // to any such request
-    bool is_unsupported; // by the node's release
     bool is_revisited;   // the next response may bring the client back to this link
     bool is_member;      // of the client's cluster
     bool is_confirmed;   // it is the node at its URL, or of that node's cluster

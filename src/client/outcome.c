@@ -241,8 +241,6 @@ static const char *default_detail_of(enum cs_status status)
 static struct consens_answer answer_of(const struct response *response)
 {
     const struct key_result *result = &response->result;
-    // Earlier releases give a refused write the fencing token of the lock's holder.
-    bool is_refused = result->status == CS_PRECONDITION;
     return (struct consens_answer){
         .code = code_of(result->status),
         .applied = applied_of(response->applied),
@@ -251,7 +249,7 @@ static struct consens_answer answer_of(const struct response *response)
         .is_gone = response->is_gone,
         .revision = response->revision,
         .item_revision = result->item_revision,
-        .created_revision = is_refused ? 0 : result->created_revision,
+        .created_revision = result->created_revision,
         .version = result->version,
         .value_bytes = response->list_count > 0 ? 0 : result->value.bytes,
         .limit = response->limit,

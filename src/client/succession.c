@@ -17,9 +17,8 @@ end_call(struct calls *calls, struct consens_future *future, const struct link *
     bool is_every = future->call.position.is_every;
     struct outcome refusal = outcome_of(
         is_every ? CONSENS_CHANGES_LOST : CONSENS_NEW_CLUSTER, CONSENS_APPLIED_NO,
-        "another cluster now responds, as after an empty start, or a restore with a "
-        "release before 0.9.0, so earlier revisions and locks are void; check the nodes, "
-        "and read the keys again",
+        "another cluster now responds, as after an empty start, so earlier revisions and "
+        "locks are void; check the nodes, and read the keys again",
         link->endpoint);
     complete_refused(calls, future, &refusal);
 }

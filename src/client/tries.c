@@ -195,38 +195,23 @@ static bool sends_long_keys(const struct consens_future *future)
 {
     uint32_t op = request_op(future->request);
     return request_may_get_long_keys(future->request) &&
-           future->call.flips_long_keys == (op == OP_GET || op == OP_HEAD);
+           (future->call.needs_long_keys || (op != OP_GET && op != OP_HEAD));
 }
 
-/*
- * True if the next try must drop or add the option `long_keys`: a node before release 0.6.0 rejects
- * it as malformed, and a read that was sent without it may turn out to need it.
- */
-static bool must_flip_long_keys(const struct consens_future *future,
-                                enum cs_status status)
-{
-    return sends_long_keys(future)
-               ? status == CS_MALFORMED
-               : status == CS_KEY_TOO_LONG && !request_is_write(future->request) &&
-                     request_may_get_long_keys(future->request);
-}
-
-/*
- * Adapts a refused call to nodes of earlier releases, which reject options that they do not know.
- * `leases` and `undoable` are dropped first. True: repeat the call at once.
- */
 bool tries_amend(struct consens_future *future, enum cs_status status)
 {
     struct client_call *call = &future->call;
-    const struct request *request = &future->request->base;
-    if (status == CS_MALFORMED && (request->wants_leases || request->must_be_undoable) &&
-        !call->omits_newer_options) {
-        call->omits_newer_options = true;
+    if (status == CS_MALFORMED && future->request->base.must_be_undoable &&
+        !call->omits_undoable) {
+        call->omits_undoable = true;
         return true;
     }
-    bool flips = must_flip_long_keys(future, status);
-    call->flips_long_keys ^= flips;
-    return flips;
+    if (status == CS_KEY_TOO_LONG && request_may_get_long_keys(future->request) &&
+        !sends_long_keys(future)) {
+        call->needs_long_keys = true;
+        return true;
+    }
+    return false;
 }
 
 void tries_describe(const struct tries *tries,
@@ -243,8 +228,7 @@ void tries_describe(const struct tries *tries,
     wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire->watching = call->position;
     wire->has_unless_revision &= !call->omits_unless_revision;
-    wire->wants_leases &= !call->omits_newer_options;
-    wire->must_be_undoable &= !call->omits_newer_options;
+    wire->must_be_undoable &= !call->omits_undoable;
     wire->wants_long_keys = sends_long_keys(future);
     if (request_needs_once(future->request)) {
         struct slot_key *once = &out_message->once;

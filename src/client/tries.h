@@ -87,11 +87,10 @@ void tries_describe(const struct tries *tries,
                     struct try_message *out_message);
 
 /*
- * Adapts the options of a refused call to an earlier release. True: repeat it at once.
+ * Adapts the options of a refused call. True: repeat it at once.
  *
- * Nodes before release 0.6.0 reject `long_keys`, and with it a whole batch. So a get or a head
- * sends it only once it proves necessary, and other requests omit it once it is rejected. A list
- * omits `leases` first, which is newer.
+ * A get or a head sends `long_keys` only after `key_too_long`, because a try with that option is not
+ * merged. A deletion omits `undoable` once it is rejected, because nodes of 0.10.0 do not know it.
  */
 bool tries_amend(struct consens_future *future, enum cs_status status);
 

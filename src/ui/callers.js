@@ -96,7 +96,7 @@ export function mount(root, { rights, signal }) {
     patch(list, table(callers));
     patch(notices, ...brakes.map((brake) => brakeNotice(brake, nodes)),
       unreached.length > 0 && notice('warning', h('strong', {}, `Not reached: ${listOf(unreached)}. `),
-        'The figures and brakes lack nodes that are down, cut off, or older than 0.7.0.'));
+        'The figures and brakes lack nodes that are down or cut off.'));
     // The rows change places, and the focus stays with its caller.
     if (was && was[0]) {
       const same = [...root.querySelectorAll('button')].find(({ name, value }) => name === was[0] && value === was[1]);

@@ -240,7 +240,7 @@ export async function readKey(key, known, signal) {
     return itemOfHeaders(key, reply.body, reply.headers);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // The 404 of a proxy, or of an earlier release behind the same load balancer, says nothing about the key.
+    // The 404 of a proxy says nothing about the key.
     if (error.status === 404 && error.headers.has('Consens-Revision')) return null;
     if (error.status !== 304 || !known) throw error;
     const { ttlMs, expiresAt } = itemOfHeaders(key, known.value, error.headers);

@@ -119,16 +119,6 @@ static void every_kind_of_answer_has_its_exit_code(void **state)
     }
 }
 
-static void top_says_only_that_a_node_is_too_old(void **state)
-{
-    (void)state;
-    struct asking asking = {0};
-    run_against(CS_MALFORMED, (const char *[]){"top", NULL}, &asking);
-    assert_int_equal(asking.run.code, 2);
-    assert_string_equal(asking.run.err,
-                        "consens top: the node needs release 0.7.0 or later\n");
-}
-
 static void a_value_is_the_word_that_text_gives(void **state)
 {
     (void)state;
@@ -287,7 +277,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_value_is_the_word_that_text_gives),
-        cmocka_unit_test(top_says_only_that_a_node_is_too_old),
         cmocka_unit_test(options_of_a_write_go_with_it),
         cmocka_unit_test(a_fence_of_the_environment_counts_for_writes),
         cmocka_unit_test(quiet_prints_only_what_went_wrong),

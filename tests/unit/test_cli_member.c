@@ -234,14 +234,6 @@ static void a_terminal_gets_the_summary_first_and_no_control_codes(void **state)
         "node: \\u009B\nquorum: 1\n");
 }
 
-static void a_terminal_needs_neither_the_summary_nor_the_table(void **state)
-{
-    (void)state;
-    assert_string_equal(
-        show_status(NULL, "{\"members\":[{\"name\":\"n1\"}],\"warnings\":[]}", NULL),
-        "members: \n  - name n1\n");
-}
-
 static void a_terminal_gets_one_screen_however_much_is_wrong(void **state)
 {
     (void)state;
@@ -262,9 +254,10 @@ static void a_terminal_gets_one_screen_however_much_is_wrong(void **state)
     // 11 rows up to the warnings, 7 for four of them, 3 after them, and 3 for the prompt.
     assert_ptr_equal(
         strstr(out, "Bad.\n\nNAME  ROLE   STATE    LAG  SILENT FOR  URL\nn1 "), out);
-    assert_string_equal(strstr(out, "004\n\n"),
-                        "004\n\nNode n1, release 1.2: revision 7, 0 keys, 0 B\n"
-                        "--all shows 3 more warnings and all fields.\n");
+    assert_string_equal(
+        strstr(out, "004\n\n"),
+        "004\n\nNode n1, release 1.2: revision 7, 0 keys, 0 B\n"
+        "No backup is known. --all shows 3 more warnings and all fields.\n");
     assert_non_null(strstr(show_status("--all", status, members), "007\n\nnode: n1\n"));
 }
 
@@ -279,7 +272,6 @@ int main(void)
         cmocka_unit_test(a_status_has_the_disk_in_one_line),
         cmocka_unit_test(a_terminal_gets_the_summary_first_and_no_control_codes),
         cmocka_unit_test(a_terminal_gets_one_screen_however_much_is_wrong),
-        cmocka_unit_test(a_terminal_needs_neither_the_summary_nor_the_table),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

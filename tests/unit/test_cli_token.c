@@ -182,43 +182,11 @@ static void wrong_arguments_are_refused_before_anything_is_sent(void **state)
     }
 }
 
-static void respond(enum cs_status status, const char *value, const char *detail)
-{
-    const struct response reply = {.result.status = status,
-                                   .result.value = view_of_text(value),
-                                   .detail = view_of_text(detail)};
-    struct fake_call call = fake_node_take(&command.node.fake);
-    fake_node_answer(&command.node.fake, &call, &reply);
-    fake_call_fini(&call);
-}
-
-static void below_level_6_nobody_is_removed_in_vain(void **state)
-{
-    const uint8_t unknown[CURVE_KEY_BYTES] = {0};
-    const struct token token = token_generate(unknown);
-    char text[TOKEN_TEXT_BYTES];
-    (void)state;
-    token_format(&token, text);
-    scratch_write("new", text);
-    for (int is_own = 0; is_own < 2; is_own++) {
-        start((const char *[]){"token", "add", "web", "--from=new", "--replace", NULL});
-        fake_node_open_session(&command.node.fake, 7);
-        respond(CS_PRECONDITION, "", is_own != 0 ? USER_REPLACEABLE : "it has a name");
-        respond(CS_OK, "{\"cluster_level\":5}", "");
-        if (is_own != 0) {
-            respond(CS_OK, "{\"name\":\"web\"}", "");
-        }
-        finish(3);
-        assert_non_null(strstr(command.run.err, is_own != 0 ? "itself" : "has a name"));
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(add_prints_the_token_whose_digests_it_sent),
         cmocka_unit_test(add_prints_no_token_unless_it_succeeded),
-        cmocka_unit_test(below_level_6_nobody_is_removed_in_vain),
         cmocka_unit_test(users_are_printed_one_per_line),
         cmocka_unit_test(the_largest_list_is_printed_as_lines),
         cmocka_unit_test(wrong_arguments_are_refused_before_anything_is_sent),

@@ -114,8 +114,6 @@ static void begin(const char *const *words, const char *const *command)
 static void end(void)
 {
     fake_node_say(&watching.node, &watching.call, CS_MALFORMED);
-    fake_node_serve(&watching.node,
-                    CS_MALFORMED); // its repetition for a node without long keys
     assert_int_equal(pthread_join(watching.thread, NULL), 0);
     fake_call_fini(&watching.call);
     fake_node_close(&watching.node);

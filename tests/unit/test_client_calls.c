@@ -172,7 +172,6 @@ static void revision_0_asks_for_a_key_that_does_not_exist(void **state)
     client_world_assert_end(future, CONSENS_CREATED, CONSENS_APPLIED_YES);
 }
 
-/* Earlier releases did not say the age of a missing key. */
 static void a_local_answer_without_an_age_is_not_taken_for_new(void **state)
 {
     struct client_world *world = *state;

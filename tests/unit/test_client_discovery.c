@@ -18,7 +18,7 @@ enum { SLOW_TRIES = 6 }; // after so many, the back-off is at its maximum
 
 struct world {
     struct fake_node nodes[NODES];
-    struct endpoints_report reports[NODES]; // without members: the node is too old
+    struct endpoints_report reports[NODES]; // without members: the node refuses the poll
     bool is_closed[NODES];
     enum cs_status statuses[NODES]; // of gets
     uint32_t polls[NODES];
@@ -189,17 +189,7 @@ static void the_given_endpoint_stays_although_no_member_has_it(void **state)
     assert_int_not_equal(get(200), CONSENS_NOT_FOUND);
     world.statuses[0] = CS_NOT_FOUND;
     assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
-    assert_int_equal(world.gets[2], 0); // it does not know `endpoints`
-}
-
-static void an_earlier_release_is_asked_once(void **state)
-{
-    (void)state;
-    await_poll(0);
-    for (uint64_t until_ms = clock_now_ms() + 250; clock_now_ms() < until_ms;) {
-        assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
-    }
-    assert_int_equal(world.polls[0], 1);
+    assert_int_equal(world.gets[2], 0); // it refuses `endpoints`
 }
 
 static void answer_poll(struct client_hand *hand, const struct endpoints_report *report)
@@ -328,7 +318,6 @@ int main(void)
         TEST(the_given_endpoint_stays_although_no_member_has_it),
         TEST(an_inner_address_serves_where_the_advertised_one_leads_nowhere),
         TEST(the_port_of_a_url_must_show_its_cluster_or_its_process),
-        TEST(an_earlier_release_is_asked_once),
         CLIENT_HAND_TEST(the_client_returns_to_a_given_node_once_it_is_ready),
         TEST(a_ready_node_that_refuses_does_not_keep_the_client),
         cmocka_unit_test(a_report_may_have_further_fields_but_must_be_whole),

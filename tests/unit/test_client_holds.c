@@ -146,22 +146,6 @@ static void the_answer_to_its_own_cancel_does_not_end_a_waiting_read(void **stat
     assert_end(future, CONSENS_OK, CONSENS_APPLIED_YES);
 }
 
-static void a_refused_lock_has_no_fencing_token_whatever_the_node_says(void **state)
-{
-    struct client_hand *hand = *state;
-    consens_future_t *future = client_hand_send(hand, lock_request());
-    const struct response reply = {.id = client_hand_take(hand, 0).ticket,
-                                   .word = view_of_text("precondition_failed"),
-                                   .result.status = CS_PRECONDITION,
-                                   .applied = CS_APPLIED_NO,
-                                   .result.item_revision = 9,
-                                   .result.created_revision = 7};
-    client_hand_answer(hand, 0, &reply);
-    assert_int_equal(consens_future_get(future)->item_revision, 9);
-    assert_int_equal(consens_future_get(future)->created_revision, 0);
-    assert_end(future, CONSENS_PRECONDITION_FAILED, CONSENS_APPLIED_NO);
-}
-
 static void a_wait_that_nobody_needs_is_ended_on_the_node(void **state)
 {
     struct client_hand *hand = *state;
@@ -300,7 +284,6 @@ int main(void)
         CLIENT_HAND_TEST(a_node_that_is_not_ready_loses_what_it_holds),
         CLIENT_HAND_TEST(a_failure_that_others_may_outlive_is_settled_by_one_more_try),
         CLIENT_HAND_TEST(the_answer_to_its_own_cancel_does_not_end_a_waiting_read),
-        CLIENT_HAND_TEST(a_refused_lock_has_no_fencing_token_whatever_the_node_says),
         CLIENT_HAND_TEST(a_wait_that_nobody_needs_is_ended_on_the_node),
         CLIENT_HAND_TEST(a_revoked_wait_is_tried_again_unless_it_is_in_doubt),
         CLIENT_HAND_TEST(the_time_out_begins_when_the_wait_is_over),

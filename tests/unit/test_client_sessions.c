@@ -151,7 +151,7 @@ static void a_session_that_cannot_be_opened_says_why(void **state)
 {
     struct client_world *world = *state;
     consens_future_t *first = client_world_put(world, CONSENS_EXACTLY_ONCE);
-    fake_node_serve(&world->nodes[0], CS_MALFORMED); // an older node
+    fake_node_serve(&world->nodes[0], CS_MALFORMED);
     client_world_assert_end(first, CONSENS_MALFORMED, CONSENS_APPLIED_NO);
     consens_future_t *second = client_world_send(
         world, consens_request_put("k", 1, "v", 1), CLIENT_WORLD_AMPLE_MS);

@@ -223,15 +223,6 @@ static void a_watch_resumes_in_a_restored_cluster(void **state)
     assert_resumes(hand, future, 3);
 }
 
-static void a_watch_resumes_on_a_node_that_is_too_old_to_name_its_cluster(void **state)
-{
-    struct client_hand *hand = *state;
-    consens_future_t *future = watch(hand, consens_request_set_every);
-    reconnect(hand);
-    (void)serve(hand, CS_MALFORMED);
-    assert_resumes(hand, future, 3);
-}
-
 static void a_node_that_refuses_the_credential_gets_no_call(void **state)
 {
     struct client_hand *hand = *state;
@@ -294,7 +285,6 @@ int main(void)
         CLIENT_HAND_TEST(a_bound_client_stays_with_its_cluster),
         CLIENT_HAND_TEST(watches_wait_until_the_cluster_has_formed_then_reset_or_end),
         CLIENT_HAND_TEST(a_watch_resumes_in_a_restored_cluster),
-        CLIENT_HAND_TEST(a_watch_resumes_on_a_node_that_is_too_old_to_name_its_cluster),
         CLIENT_HAND_TEST(a_node_that_refuses_the_credential_gets_no_call),
         CLIENT_HAND_TEST(a_cluster_that_forms_during_the_first_call_is_asked_again),
         CLIENT_HAND_TEST(a_starting_node_serves_its_status_and_local_reads),

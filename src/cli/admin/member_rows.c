@@ -30,7 +30,7 @@ bool member_rows_has(const json_t *member, const char *field, const char *text)
     return view_is_text(in_json_view(json_object_get(member, field)), text);
 }
 
-/* Appends a number or a text, and `end`. Earlier releases lack some fields. */
+/* Appends a number, a text or "-", and `end`. */
 static void add_cell(const json_t *value, const char *end, struct cs_buffer *out)
 {
     if (json_is_integer(value)) {

@@ -2,9 +2,9 @@
  * snapshot_save.c - `consens snapshot save`: downloads a backup from a node that has every
  * acknowledged write.
  *
- * A linearizable read selects the node and yields the minimum revision of the snapshot (R5), since
- * nodes of release d24b885 do not perform that read themselves. If the node then fails, the
- * download restarts on another one. Nodes that were merely slow are retried with a longer timeout.
+ * A linearizable read selects the node and yields the minimum revision of the snapshot (R5). If the
+ * node then fails, the download restarts on another one. Nodes that were merely slow are retried
+ * with a longer timeout.
  *
  * A client URL of etcd's API performs the read itself, and sends the file in one response.
  */
@@ -65,7 +65,6 @@ struct save {
     // The current attempt:
     uint32_t index;            // of its endpoint
     uint64_t revision;         // the snapshot's minimum revision
-    bool sends_local;          // requests carry the option `consistency`
     consens_client_t *client;  // for that node only: snapshot files differ
     struct snapshot_head head; // all zero before the first part
     int part_code;             // of the last part from a URL
@@ -196,7 +195,8 @@ static consens_future_t *request_first_part(const struct save *save)
 {
     struct consens_request *request = remote_request(OP_SNAPSHOT, NULL);
     request->base.min_revision = save->revision;
-    request->base.consistency = save->sends_local ? CONSENS_LOCAL : CONSENS_LINEARIZABLE;
+    request->base.consistency =
+        save->remote.flags[OPTION_CONSISTENCY] ? CONSENS_LOCAL : CONSENS_LINEARIZABLE;
     return remote_send_timed(save->client, request, save->part_ms);
 }
 
@@ -211,14 +211,7 @@ static consens_future_t *request_next_part(const struct save *save)
 static consens_future_t *await_snapshot(struct save *save)
 {
     uint64_t deadline_ms = clock_now_ms() + CREATE_MS_MAX;
-    save->sends_local = save->remote.flags[OPTION_CONSISTENCY];
     consens_future_t *future = request_first_part(save);
-    if (save->sends_local && consens_future_get(future)->code == CONSENS_MALFORMED) {
-        // Release d24b885 lacks the option, and is always local.
-        save->sends_local = false;
-        consens_future_destroy(&future);
-        future = request_first_part(save);
-    }
     while (consens_future_get(future)->code == CONSENS_TIMED_OUT &&
            clock_now_ms() < deadline_ms) {
         consens_future_destroy(&future);

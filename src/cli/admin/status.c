@@ -219,7 +219,7 @@ static enum tone tone_of(const json_t *status)
     return is_ok ? TONE_GOOD : view_is_text(health, "down") ? TONE_BAD : TONE_WARNING;
 }
 
-/* NULL: the node is too old for the request, or has stopped responding. */
+/* NULL: the node refuses the request, or has stopped responding. */
 static json_t *fetch_members(struct source source)
 {
     json_t *members = NULL;
@@ -258,13 +258,12 @@ put_warnings(const char *label, const json_t *warnings, struct screen *screen)
     return json_array_size(warnings) - count;
 }
 
-/* Prints the age of the last backup, or nothing if the node's release does not report it. */
 static void print_backup(const json_t *age_ms)
 {
     if (json_is_integer(age_ms)) {
         (void)printf("Last backup: %s ago. ",
                      terminal_duration((uint64_t)json_integer_value(age_ms)).text);
-    } else if (age_ms != NULL) {
+    } else {
         (void)printf("No backup is known. ");
     }
 }
@@ -327,16 +326,11 @@ static void print_overview(const struct remote *remote,
                            const struct consens_answer *answer)
 {
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
-    const json_t *summary = json_object_get(status, "summary");
-    // Earlier releases send no summary.
-    bool is_short = json_is_string(summary) && !remote->shows_all;
     const struct winsize size = terminal_size(stdout);
     struct screen screen = {.columns = size.ws_col,
-                            .rows = is_short ? size.ws_row : SIZE_MAX};
-    if (json_is_string(summary)) {
-        put_text("", tone_of(status), summary, &screen);
-        text_append(&screen.lines, "\n");
-    }
+                            .rows = remote->shows_all ? SIZE_MAX : size.ws_row};
+    put_text("", tone_of(status), json_object_get(status, "summary"), &screen);
+    text_append(&screen.lines, "\n");
     json_t *members = fetch_members(source);
     if (json_array_size(members) > 0) {
         member_rows_add_overview(members, remote->shows_all ? SIZE_MAX : size.ws_col,
@@ -353,7 +347,7 @@ static void print_overview(const struct remote *remote,
         put_warnings("warning: ", json_object_get(status, "warnings"), &screen);
     hidden += put_warnings("finding: ", json_object_get(status, "findings"), &screen);
     console_print(&screen.lines);
-    if (is_short) {
+    if (!remote->shows_all) {
         print_footer(status, hidden);
     } else {
         (void)json_object_del(status, "summary");

@@ -5,7 +5,6 @@
  * its digests.
  */
 #include "base/escape.h"
-#include "base/level.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
@@ -235,116 +234,14 @@ static bool read_declared(const char *path, struct token *out_token)
     return is_read;
 }
 
-/* Refuses to remove the caller, who could not add itself again. */
-static int remove_other(const struct remote *remote, const char *name)
-{
-    json_t *caller = NULL;
-    int code = remote_call_json(remote, OP_WHOAMI, &caller);
-    const char *own = json_string_value(json_object_get(caller, "name"));
-    bool is_own = caller == NULL || (own != NULL && strcmp(own, name) == 0);
-    json_decref(caller);
-    if (code != CLI_OK) {
-        return code;
-    }
-    if (is_own) {
-        log_message("consens token add: below cluster level 6, %s cannot replace itself. "
-                    "Nothing was changed; use the secret or another admin's token",
-                    name);
-        return CLI_CONFLICT;
-    }
-    consens_future_t *future = NULL;
-    code = remote_call(remote, remote_request(OP_TOKEN_RM, name), NULL, &future);
-    if (code == CLI_OK && consens_future_get(future)->code != CONSENS_NOT_FOUND) {
-        code = remote_check(remote, consens_future_get(future));
-    }
-    consens_future_destroy(&future);
-    return code;
-}
-
-static void print_outcome(const struct remote *remote,
-                          const struct consens_answer *answer)
-{
-    if (!remote->is_quiet) {
-        (remote->is_json ? remote_print_json : remote_print_word)(remote, answer);
-    }
-}
-
-static int replace_in_two_steps(const struct remote *remote,
-                                const char *name,
-                                const struct token *token)
-{
-    struct token_rights rights = remote->rights;
-    consens_future_t *future = NULL;
-    int code = remove_other(remote, name);
-    if (code != CLI_OK) {
-        return code;
-    }
-    rights.replaces = false;
-    code = remote_call(remote, request_add(name, &rights, token), NULL, &future);
-    code = code == CLI_OK ? remote_check(remote, consens_future_get(future)) : code;
-    if (code == CLI_OK) {
-        struct consens_answer answer = *consens_future_get(future);
-        answer.code = CONSENS_UPDATED;
-        answer.word = "updated";
-        print_outcome(remote, &answer);
-    } else {
-        log_message("consens token add: %s was removed, and may be missing now; run the "
-                    "command again",
-                    name);
-    }
-    consens_future_destroy(&future);
-    return console_flush(code);
-}
-
-/* `refusal` is the response to the add without replacement. */
-static int replace(const struct remote *remote,
-                   const char *name,
-                   const struct token *token,
-                   const struct consens_answer *refusal)
-{
-    json_t *status = NULL;
-    int code = remote_call_json(remote, OP_STATUS, &status);
-    json_int_t level = json_integer_value(json_object_get(status, "cluster_level"));
-    json_decref(status);
-    if (code != CLI_OK) {
-        return code;
-    }
-    if (level >= LEVEL_REPLACED_USERS) {
-        return remote_run(remote, request_add(name, &remote->rights, token),
-                          remote_print_word, remote_print_json);
-    }
-    if (strstr(refusal->detail, USER_REPLACEABLE) == NULL) {
-        return remote_check(remote, refusal);
-    }
-    return replace_in_two_steps(remote, name, token);
-}
-
-/* The first request does not ask to replace, so that it works at any cluster level. */
 static int declare(const struct remote *remote, const char *name)
 {
-    struct token_rights rights = remote->rights;
     struct token token;
-    if (!read_declared(rights.from, &token)) {
+    if (!read_declared(remote->rights.from, &token)) {
         return CLI_USAGE;
     }
-    consens_future_t *future = NULL;
-    rights.replaces = false;
-    int code = remote_call(remote, request_add(name, &rights, &token), NULL, &future);
-    if (code != CLI_OK) {
-        return code;
-    }
-    const struct consens_answer *answer = consens_future_get(future);
-    if (remote->rights.replaces && answer->code == CONSENS_PRECONDITION_FAILED) {
-        code = replace(remote, name, &token, answer);
-    } else {
-        code = remote_check(remote, answer);
-        if (code == CLI_OK) {
-            print_outcome(remote, answer);
-            code = console_flush(code);
-        }
-    }
-    consens_future_destroy(&future);
-    return code;
+    return remote_run(remote, request_add(name, &remote->rights, &token),
+                      remote_print_word, remote_print_json);
 }
 
 static int print_root(const struct remote *remote)

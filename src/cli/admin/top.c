@@ -57,26 +57,8 @@ static int ask(struct link *link, const char *order, json_t **out_report)
     consens_request_t *request = request_of(order != NULL ? OP_BRAKE : OP_CALLERS, NULL,
                                             0, order, view_of_text(order).bytes);
     consens_future_t *future = consens_send(link->client, request);
-    // During an upgrade, another endpoint may know the request.
-    for (uint32_t i = 0; i < link->target.endpoints.count &&
-                         consens_future_get(future)->code == CONSENS_MALFORMED;
-         i++) {
-        consens_client_t *other = target_connect(&link->target, 1u << i);
-        if (other != NULL) {
-            consens_future_destroy(&future);
-            consens_client_destroy(&link->client);
-            link->client = other;
-            future = consens_send(other, request);
-        }
-    }
     const struct consens_answer *answer = consens_future_get(future);
-    bool is_old = answer->code == CONSENS_MALFORMED;
-    int code =
-        is_old && !link->remote->is_json ? CLI_USAGE : remote_check(link->remote, answer);
-    if (is_old) {
-        log_message("consens %s: the node needs release 0.7.0 or later",
-                    link->remote->command);
-    }
+    int code = remote_check(link->remote, answer);
     *out_report =
         code == CLI_OK ? in_json_load(view_of(answer->value, answer->value_bytes)) : NULL;
     consens_future_destroy(&future);
@@ -91,7 +73,7 @@ static bool add_unreached(const json_t *report, struct cs_buffer *out)
     if (json_array_size(names) > 0) {
         text_append(out, "not reached: ");
         top_view_add_names(names, out);
-        text_append(out, " (down, cut off, or older than 0.7.0)\n");
+        text_append(out, " (down or cut off)\n");
     }
     return json_array_size(names) > 0;
 }

@@ -61,7 +61,6 @@ struct list_output {
     bool is_terminal;
     bool is_marked; // the first and the last line get the marks of an export
     bool shows_progress;
-    bool needs_leases;
     uint64_t keys;
     struct cs_buffer group; // --sizes: the name of the present one
     uint64_t group_keys;
@@ -229,12 +228,6 @@ static int print_count(void *context, const struct consens_answer *page)
 static int print_page(void *context, const struct consens_answer *page)
 {
     struct list_output *listing = context;
-    if (listing->needs_leases && page->lease != 0) {
-        log_message("consens %s: a key has a lease of etcd's API, but a node before "
-                    "release 0.8.0 does not say which; upgrade the node",
-                    listing->remote->command);
-        return CLI_NOT_APPLIED;
-    }
     for (uint32_t i = 0; i < page->item_count && listing->code == CLI_OK; i++) {
         struct response_item item = items_convert(page->items[i]);
         item.lease = page->items[i]->lease;
@@ -308,7 +301,6 @@ print_keys(struct remote *remote, struct key_scan *scan, struct list_output *lis
     scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
     scan->context = listing;
     listing->remote = remote;
-    listing->needs_leases = scan->wants_leases;
     listing->range = (struct key_range){view_of_text(scan->prefix),
                                         view_of_text(remote->values[OPTION_END])};
     code = remote->backup != NULL ? print_backup(listing)

@@ -69,16 +69,8 @@ static int ask(struct remote *remote,
 {
     consens_future_t *future = consens_send(canvass->client, request);
     struct consens_answer answer = *consens_future_get(future);
-    if (answer.code == CONSENS_MALFORMED &&
-        strstr(answer.detail, "no option \"at\"") != NULL) {
-        answer.code = CONSENS_OLD_RELEASE;
-        answer.word = consens_code_word(answer.code);
-        answer.detail =
-            "a node before release 0.8.0 records no times. Upgrade it, or use --revision";
-    }
-    bool may_differ = answer.code == CONSENS_CHANGES_LOST ||
-                      answer.code == CONSENS_FUTURE_REVISION ||
-                      answer.code == CONSENS_OLD_RELEASE;
+    bool may_differ =
+        answer.code == CONSENS_CHANGES_LOST || answer.code == CONSENS_FUTURE_REVISION;
     // The command's own client may reach another node first, so a success must name one too.
     if ((may_differ || canvass_is_readable(&answer)) &&
         canvass_ask(canvass, request, canvass_is_readable, &future, &remote->preferred)) {

@@ -144,9 +144,8 @@ static int refuse(const struct etcd_url *url, struct fetch_response *response)
     struct error why = {0};
     (void)error_set(&why, "%s: %s%s", url->endpoints.items[url->index].name, message,
                     is_denied                 ? DENIAL_ADVICE
-                    : response->status != 404 ? ""
-                    : url->only_reads ? ". Pass a client URL of consens 0.8.0 or later"
-                                      : ". Pass a client URL of consens 0.7.0 or later");
+                    : response->status == 404 ? ". Pass a client URL of consens"
+                                              : "");
     json_decref(response->body);
     return fail_request(url,
                         response->status == 403 ? CONSENS_FORBIDDEN
@@ -426,13 +425,6 @@ int etcd_url_call(struct etcd_url *url,
 {
     struct fetch_response response;
     int code = exchange(url, path, body, &response);
-    // During an upgrade, another node may know the path.
-    for (uint32_t i = 1;
-         i < url->endpoints.count && code == CLI_OK && response.status == 404; i++) {
-        json_decref(response.body);
-        url->index = (url->index + 1) % url->endpoints.count;
-        code = exchange(url, path, body, &response);
-    }
     if (code == CLI_OK && response.status == 401 && url->account.name[0] != '\0') {
         json_decref(response.body);
         code = log_in(url);

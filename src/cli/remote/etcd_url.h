@@ -49,7 +49,7 @@ int etcd_url_call(struct etcd_url *url,
 
 /*
  * Like etcd_url_open(), for a command that only reads, and chooses the node itself. It ignores
- * ETCDCTL_ENDPOINTS, which in the scripts of earlier releases may name another cluster.
+ * ETCDCTL_ENDPOINTS, which a script may have set for another cluster.
  */
 int etcd_url_find(const struct remote *remote,
                   uint32_t patience_ms,

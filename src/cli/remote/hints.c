@@ -17,7 +17,7 @@
 #include <fnmatch.h>
 #include <unistd.h>
 
-// The commands that messages advise for the same cluster, also those of nodes of earlier releases.
+// The commands that messages advise for the same cluster.
 #define ADVISED    "consens @(ls|member|status|token rm|token root|top|whoami)[ \"`]*"
 #define DESCRIPTOR "/@(dev/stdin|dev/fd/*|proc/self/fd/*)"
 

@@ -15,9 +15,8 @@ typedef int key_scan_visitor(void *context, const struct consens_answer *page);
 struct key_scan {
     const char *prefix; // NULL: all keys
     bool is_keys_only;
-    bool
-        wants_leases; // in the items; a node before release 0.8.0 sets the page's instead
-    uint64_t limit;   // total number of keys; 0: no limit
+    bool wants_leases; // in the items
+    uint64_t limit;    // total number of keys; 0: no limit
     key_scan_visitor *visit;
     void *context;
 };

@@ -497,9 +497,7 @@ static bool asks_for_password(const char *command, struct target_options *option
     bool is_enabled = is_root ? answer->code == CONSENS_OK && answer->value_bytes > 0 &&
                                     *(const uint8_t *)answer->value != 0
                               : answer->code == CONSENS_UNAUTHORIZED;
-    // Releases without users do not know the request.
-    options->may_need_user &=
-        answer->code != CONSENS_OK && answer->code != CONSENS_MALFORMED;
+    options->may_need_user &= answer->code != CONSENS_OK;
     consens_future_destroy(&future);
     consens_request_destroy(&request);
     consens_client_destroy(&client);

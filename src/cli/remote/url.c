@@ -87,7 +87,6 @@ struct listeners { // a port of 0: not reported
     struct address client_advertised; // may be a name
     struct address http_advertised;   // likewise
     struct node_tags tags;
-    bool has_no_client;
 };
 
 static bool read_address(const json_t *value, const char *prefix, struct address *out)
@@ -106,8 +105,6 @@ static bool read_listeners(const json_t *body, struct listeners *out)
     out->tags = (struct node_tags){
         .process = (uint64_t)json_integer_value(json_object_get(body, "process_tag")),
         .cluster = (uint64_t)json_integer_value(json_object_get(body, "cluster_tag"))};
-    const char *client = json_string_value(json_object_get(body, "client"));
-    out->has_no_client = client != NULL && client[0] == '\0';
     if (out->tags.process != 0) { // an advertised port is never used unconfirmed
         (void)read_address(json_object_get(body, "client_advertise"), "tcp://",
                            &out->client_advertised);
@@ -115,6 +112,7 @@ static bool read_listeners(const json_t *body, struct listeners *out)
         (void)read_address(url, HTTPS, &out->http_advertised);
     }
     return json_is_true(json_object_get(body, "live")) &&
+           json_is_string(json_object_get(body, "client")) &&
            read_address(json_object_get(body, "http"), "", &out->http) &&
            read_address(json_object_get(body, "client"), "tcp://", &out->client) &&
            read_address(json_object_get(body, "client_secure"), "tcp://",
@@ -202,17 +200,9 @@ static void choose_port(const struct endpoint *endpoint,
     const struct address *port = endpoint->has_credential && node->client_secure.port != 0
                                      ? &node->client_secure
                                      : &node->client;
-    if (port->port == 0 && node->has_no_client) {
+    if (port->port == 0) {
         refuse(host, "the node was started as etcd, and has no client port; restart it "
                      "with CONSENS_CLIENT=tcp://HOST:PORT");
-        return;
-    }
-    if (port->port == 0) {
-        format_default(reached, text);
-        refuse(host,
-               "the node's release does not report its client port; upgrade it, or pass "
-               "that port, %s",
-               text);
         return;
     }
     host->tags = node->tags;

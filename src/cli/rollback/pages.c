@@ -39,7 +39,7 @@ static consens_request_t *request_page(const struct undo_pages *pages,
     return request;
 }
 
-/* A node of an earlier release does not know the operation. */
+/* A node of 0.10.0 does not know the operation. */
 static bool is_too_old(const struct consens_answer *answer)
 {
     return answer->code == CONSENS_MALFORMED &&

@@ -86,18 +86,3 @@ gives 0 'token new.*400' http web '{"token":"secret"}'
 gives 0 'token new.*400' http web '{"token":""}'
 gives 0 'needs.*token.*400' http web '{"replace":true}'
 is 'no message quotes a token' 0 "$(cat printed node-0.log | grep -cFf <(cut -c5-68 a b c d))"
-
-# Below level 6 the command removes and adds, but only if the add will succeed.
-kill_nine 0
-mkdir held && cp secret ca.pem consens.cfg a b c d held && cd held || exit 1
-CONSENS_MAX_LEVEL=5 spawn_node 0 "$consens" server --config consens.cfg --node n1 --data data
-until_true 30 all_ready
-gives 0 created add app --from a --read x --replace
-gives 0 created add ops --from c --admin
-is 'the level is held' 5 "$(field 0 cluster_level)"
-gives 0 updated add app --from b --read y --replace
-gives 0 ok add app --from b --read y --replace
-gives 3 'belongs to the user ops' add app --from c --replace
-gives 0 'app +read "y"$' whoami b --ca ca.pem
-gives 3 'cannot replace itself' add ops --from d --admin --replace --token-file c
-gives 0 'ops +admin' whoami c --ca ca.pem

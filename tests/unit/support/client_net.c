@@ -88,27 +88,13 @@ send_reply(struct client_net *net, struct net_try *try, const struct response *r
     maybe_send_batch(net, try);
 }
 
-static void
-end_withheld(struct client_net *net, struct net_try *try, enum cs_status status)
-{
-    send_reply(net, try, &(struct response){.result.status = status});
-    try->withheld = CS_OK;
-    try->is_held = false;
-}
-
 static void take_answers(struct client_net *net)
 {
     for (uint32_t i = 0; i < net->nodes->answer_count; i++) {
         struct nodes_answer *answer = &net->nodes->answers[i];
         struct net_try *try = &net->tries[answer->ticket];
-        const struct net_node *node = &net->node[try->seat];
-        if (try->is_held && node->is_old && node->fault == NET_CUT_OFF &&
-            status_is_retryable(answer->reply.result.status)) {
-            try->withheld = answer->reply.result.status;
-        } else {
-            send_reply(net, try, &answer->reply);
-            try->is_held = false;
-        }
+        send_reply(net, try, &answer->reply);
+        try->is_held = false;
         buffer_fini(&answer->value);
     }
     net->nodes->answer_count = 0;
@@ -145,13 +131,7 @@ static void cancel(struct client_net *net, uint32_t ticket)
     struct net_try *try = &net->tries[ticket];
     const struct request request = {.ticket = ticket,
                                     .command = {.op.number = OP_CANCEL}};
-    if (try->withheld == CS_OK) {
-        nodes_request(net->nodes, try->seat, &request);
-    } else if (try->operation == OP_WATCH) {
-        end_withheld(net, try, CS_OK);
-    } else {
-        end_withheld(net, try, try->operation == OP_GET ? CS_NOT_FOUND : CS_PRECONDITION);
-    }
+    nodes_request(net->nodes, try->seat, &request);
 }
 
 /* Cancels the request with this id, and all whose connection has ended. */
@@ -229,7 +209,6 @@ struct client_net *net_new(uint32_t count, uint64_t seed)
     for (uint32_t seat = 0; seat < count; seat++) {
         struct net_node *node = &net->node[seat];
         node->replica = net->nodes->node[seat].replica;
-        node->is_old = draw_below(&net->seed, 2) == 0;
         STAILQ_INIT(&node->requests);
         STAILQ_INIT(&node->answers);
     }
@@ -271,12 +250,6 @@ void net_set_fault(struct client_net *net, uint32_t seat, enum net_fault fault)
     node->fault_ms = net->nodes->now_ms;
     net->nodes->node[seat].replica =
         fault == NET_HUNG || fault == NET_DOWN ? NULL : node->replica;
-    for (uint32_t i = 0; i < net->try_count; i++) {
-        struct net_try *try = &net->tries[i];
-        if (try->seat == seat && try->withheld != CS_OK) {
-            end_withheld(net, try, try->withheld);
-        }
-    }
 }
 
 void net_create(struct client_net *net, uint32_t seat, const char *key, const char *value)

@@ -35,9 +35,8 @@ struct net_node {
     enum net_fault fault;
     uint64_t fault_ms;       // when it began
     struct replica *replica; // also while it is stopped
-    bool is_old; // as release 0.1.0: it keeps its watches and waits without a quorum
-    enum net_state state; // of the client's connection
-    uint32_t connection;  // counts them
+    enum net_state state;    // of the client's connection
+    uint32_t connection;     // counts them
     struct net_queue requests;
     struct net_queue answers;
 };
@@ -48,7 +47,6 @@ struct net_try { // a request that a replica has got; its index is the ticket
     uint64_t id;
     uint32_t operation;
     bool is_held;            // a watch or a wait that has not been answered
-    enum cs_status withheld; // the refusal that an old node would not send; CS_OK: none
     uint32_t batch_first;    // the tries of its batch
     uint32_t batch_count;    // 0: it came alone
     struct cs_buffer answer; // kept until its batch is complete
