@@ -36,7 +36,7 @@ from tails import BULK_ROOM_BYTES, has_room_for_bulk
 from turns import Tally
 from waits import REPEATS, SYNC_REPEATS
 
-LAST_RELEASE = "0552375"  # 0.9.0
+LAST_RELEASE = "f8d4873"  # 0.10.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 ALLOWS_NO_LTO = "LTO=0" in os.environ.get("MAKEFLAGS", "").split()  # make's command line, not an exported variable
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
@@ -169,8 +169,6 @@ def measure() -> None:
         begun = time.monotonic()
         try:
             GROUPS[name](bench)
-            if name in BESIDE_EARLIER:
-                bench.add(name, find_version(builds[BASE] / "consens"), earlier=1)  # for tables.Gain
         except (Failure, OSError) as error:  # the other groups are still worth measuring
             bench.samples.clear()
             bench.problems.append(f"{name}: {error}")

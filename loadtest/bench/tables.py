@@ -21,14 +21,6 @@ BEHIND = "falls behind"  # an infinite latency
 
 
 @dataclass(frozen=True)
-class Gain:
-    """A target beside one release. Later releases have that gain themselves, so the row's own target applies."""
-    release: str
-    at_most: float
-    aim: float
-
-
-@dataclass(frozen=True)
 class Row:
     label: str  # may name {mb}, {keys} and {fewer_keys} of `scale`
     figure: str
@@ -39,7 +31,6 @@ class Row:
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
     ordered: tuple[str, ...] = ()  # another target: the median of the first system is at most that of the second
-    gain: Optional[Gain] = None
 
 
 class Detail(Row):
@@ -136,7 +127,7 @@ TABLES: tuple[Table, ...] = (
           rows=tuple(Row(link, f"{link}.mixed") for link in dict.fromkeys(cell.link for cell in GRID))),
     Table("Nine gets to one put, by cell", "mixed", BUILDS, is_published=False, rows=tuple(
         row for cell in GRID for row in (
-            Row(f"{cell}: mean, ms", f"{cell.row}.mean_ms", at_most=1.05, gain=Gain("0.9.0", 1.05, aim=1)),
+            Row(f"{cell}: mean, ms", f"{cell.row}.mean_ms", at_most=1.05),
             Detail("gets", f"{cell.row}.get_ms"), Detail("puts", f"{cell.row}.put_ms")))),
     Table("A quiet node", "idle", STORES, tuple(
         row for label, figure in (("CPU time, seconds a day", "cpu_s"), ("Memory, MB", "memory_mb"),
@@ -254,7 +245,7 @@ TABLES: tuple[Table, ...] = (
         *losses("watchers"))),
     Table("Tails on modelled disks", "disks", BUILDS, (
         Row("Put, median, ms", "disks.p50_ms"),
-        Row("Put, p99, ms", "disks.p99_ms", at_most=LATENCY_KEPT, gain=Gain("0.9.0", 0.7, aim=0.4)),
+        Row("Put, p99, ms", "disks.p99_ms", at_most=LATENCY_KEPT),
         Row("Put, p99.9, ms", "disks.p99.9_ms"),
         *losses("disks"))),
     Table("Half the peak", "half", BUILDS, (
@@ -342,8 +333,6 @@ def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
     first, *others = heads = [table.first_head or table.systems[0], *table.systems[1:]]
     values = [find_values(samples, row, system) for system in table.systems]
     cells = {"": format_label(samples, row)}
-    if row.gain and row.gain.release in samples.get(f"{table.groups}.earlier", {}):
-        row = replace(row, at_most=row.gain.at_most, aim=row.gain.aim)
     if table.has_values:
         cells.update(zip(heads, map(format_figures, values)))
     if not table.has_spread:
@@ -378,5 +367,5 @@ def for_users(table: Table) -> Table:
     """Without the targets and the details. The earlier release appears only where the noise stands beside it."""
     systems = tuple(system for system in table.systems if TWIN in table.systems or not system.startswith(BASE))
     return replace(table, systems=systems, has_spread=not table.has_values,
-                   rows=tuple(replace(row, at_least=None, at_most=None, aim=None, ordered=(), gain=None)
+                   rows=tuple(replace(row, at_least=None, at_most=None, aim=None, ordered=())
                               for row in table.rows if not isinstance(row, Detail)))

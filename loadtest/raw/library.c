@@ -3,15 +3,13 @@
  *
  * One thread keeps --calls requests in flight for --ms: it waits for the oldest and sends
  * another. The keys are written once before. Prints the rate and the median latency; exits 1 if a
- * request fails. It uses only <consens/client.h>, so it also links to an earlier libconsens.
+ * request fails. It uses only <consens/client.h>, so it also links to the last release's libconsens.
  */
 #include "program.h"
 #include "stats.h"
 
 #include <consens/client.h>
 #include <sys/time.h>
-
-#pragma weak consens_client_set_sessions // release 0.6.0 lacks it
 
 enum {
     KEY_COUNT = 1000,

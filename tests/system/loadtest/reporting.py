@@ -63,9 +63,9 @@ class Tails(unittest.TestCase):
         samples = {"disks.p99_ms": {"consens": [2.0, 2.0], "earlier": [4.0, 4.0], "same build": [1.0, 4.0]}}
         self.assertIn("| 2 | 4 | 0.50 | 1.25 (0.50–2.00) |", tables.format_table(samples, tables.for_users(TABLES["disks"])))
 
-    def test_a_gain_is_demanded_only_beside_its_release(self) -> None:
-        for release, verdict in (("0.9.0", "≤ 0.7 x: **missed**"), ("0.10.0", "≤ 1.2 x: met")):
-            samples = {"disks.p99_ms": {"consens": [2.0], "earlier": [2.0]}, "disks.earlier": {release: [1.0]}}
+    def test_a_tail_must_not_be_longer_than_that_of_the_last_release(self) -> None:
+        for p99_ms, verdict in ((2.0, "≤ 1.2 x: met"), (3.0, "≤ 1.2 x: **missed**")):
+            samples = {"disks.p99_ms": {"consens": [p99_ms], "earlier": [2.0]}}
             self.assertIn(verdict, tables.format_table(samples, TABLES["disks"]))
 
     def test_a_stop_is_counted_once_and_only_from_300_ms(self) -> None:
