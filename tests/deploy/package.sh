@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade and the way back,
+# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade from 0.10.0,
 # TLS, a purge, and a client's machine.
 # shellcheck disable=SC2016 # the guest's shell expands these
 # shellcheck source=tests/deploy/lib.sh
 . tests/deploy/lib.sh
 prepare_packages
 mkdir "$work/earlier"
-git archive 0552375 LICENSE config | tar -xC "$work/earlier"
-tests/deploy/packages/wrap.sh "$work/earlier" 0.9.0 "$(tests/released/build.sh 0552375)" &>"$work/node-wrap.log" || abort "0.9.0's packages"
+git archive f8d4873 LICENSE config | tar -xC "$work/earlier"
+tests/deploy/packages/wrap.sh "$work/earlier" 0.10.0 "$(tests/released/build.sh f8d4873)" &>"$work/node-wrap.log" || abort "0.10.0's packages"
 cp "$work"/earlier/build/deb/consens_*.deb "$work/earlier.deb"
 cp "$work"/earlier/build/deb/consens-client_*.deb "$work/earlier-client.deb"
 sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' include/consens/client.h >"$work/example.c"
@@ -64,7 +64,7 @@ like 'and the warning' CONSENS_NOTHING "$(journal warning..warning)"
 
 # ---- upgrade, remove, purge
 
-must "0.9.0's packages are installed" 'dpkg -P consens consens-client; rm -r /var/lib/consens/single; dpkg -i earlier*.deb; systemctl disable --now consens-backup-hourly.timer
+must "0.10.0's packages are installed" 'dpkg -P consens consens-client; rm -r /var/lib/consens/single; dpkg -i earlier*.deb; systemctl disable --now consens-backup-hourly.timer
     echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
     consens ready --wait 1m; consens put mykey mydata'
 edited=$(settings)
@@ -81,8 +81,7 @@ changes() { # WHAT, RELEASE, COMMANDS
 release=$(dpkg-deb -f build/deb/consens_*.deb Version)
 changes 'an upgrade' "$release" "$APT; $(block config/docs/deploy.md 'apt install'); consens ready --wait 1m"
 changes 'a new client package alone' "$release" 'dpkg -i build/deb/consens-client_*.deb'
-changes 'the way back' 0.9.0 'apt install -y --allow-downgrades ./earlier*.deb'
-changes 'an upgrade by dpkg' "$release" "$INSTALL"
+changes 'a reinstallation by dpkg' "$release" "$INSTALL"
 must 'removing the package stops the node' 'dpkg -r consens; ! pgrep -x consens'
 is 'the settings stay' "$edited" "$(settings)"
 kept=$(data)

@@ -21,12 +21,7 @@ spec:
           containers:
             - name: backup
               {{- $keep := quote .Values.backup.keep }}
-              {{- /* Releases before 0.9.0 refuse the other options. */}}
-              {{- if regexMatch `^v?0\.[0-8]\b` (toString .Values.image.tag) }}
-              args: [snapshot, save, /backups, --keep, {{ $keep }}]
-              {{- else }}
               args: [snapshot, save, /backups, --keep, {{ $keep }}, --keep-days, {{ $keep }}, --keep-hours, "24"]
-              {{- end }}
               {{- include "consens.command" . | nindent 14 }}
                 - name: backups
                   mountPath: /backups

@@ -124,8 +124,6 @@ part_files() {
     done
     like 'a backup needs a volume' 'need backup.volume' "$(render --set backup.enabled=true)"
     like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24"' "$(render -f values.yaml --set backup.keep=3)"
-    like 'unless the image is too old' 'keep, "7"]' "$(render -f values.yaml --set image.tag=0.8.0)"
-    like 'which 0.10.0 is not' 'keep-days' "$(render -f values.yaml --set image.tag=0.10.0)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
     like 'a ServiceMonitor declares its token' '"token","add","prometheus".*"--monitor","--https-only"' "$(render --set serviceMonitor.enabled=true)"
 }
