@@ -19,7 +19,7 @@ pages=("$work"/{tokens,rotate}.md "$docs"/{deploy,network,capacity,monitoring,ba
     "$docs"/{recovery,troubleshooting,rare-cases,move-from-consul,settings}.md)
 mkdir blocks used
 awk '/^ *```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/compatibility.md"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/upgrading.md"
 block() { # PATTERN [upgrading]: prints the one block that matches
     local found name
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
