@@ -39,8 +39,8 @@ size_t record_pack_prefix(uint8_t *to,
                           const struct paxos_config *config,
                           const struct paxos_watermark *watermarks);
 
-/* Unpacks the first record of `bytes`. Returns false if it is invalid. */
-bool record_unpack(struct cs_view bytes, struct record *out_record);
+/* Unpacks the first record of `rest`. Returns false if it is invalid. */
+bool record_unpack(struct cs_view rest, struct record *out_record);
 
 /*
  * Unpacks the first record and removes it from `rest`. If `rest` is not empty after the loop, it

@@ -78,6 +78,12 @@ check_path(struct walk *walk, const Pb__TxnRequest *txn, const Pb__TxnResponse *
 
 // NOLINTEND(misc-no-recursion)
 
+static struct guard guard_of(const struct branches *branches, uint32_t index)
+{
+    return branches->guards != NULL ? branches->guards[index]
+                                    : (struct guard){(uint16_t)index, false};
+}
+
 /* Appends the operations that run. Returns the response's `branch`. */
 static struct cs_view select_operations(struct walk *walk,
                                         const struct branches *branches,
@@ -91,16 +97,15 @@ static struct cs_view select_operations(struct walk *walk,
     outcomes[0] = DECISION_FAILS;
     for (uint32_t i = 0; i < branches->count; i++) {
         const struct branch_size size = branches->sizes[i];
-        struct guard guard = branches->guards != NULL
-                                 ? branches->guards[i]
-                                 : (struct guard){(uint16_t)i, false};
+        const struct guard guard = guard_of(branches, i);
         bool is_tested =
             outcomes[guard.branch] == (guard.holds ? DECISION_HOLDS : DECISION_FAILS);
         bool is_taken = is_tested;
         for (uint32_t k = 0; k < size.condition_count; k++) {
             is_taken = holds(walk, condition++->key.data) && is_taken;
         }
-        outcomes[i + 1] = !is_tested ? 0 : is_taken ? DECISION_HOLDS : DECISION_FAILS;
+        const uint8_t decision = is_taken ? DECISION_HOLDS : DECISION_FAILS;
+        outcomes[i + 1] = is_tested ? decision : 0;
         if (is_tested && size.condition_count > 0) {
             decisions[decision_count++] = outcomes[i + 1];
         }

@@ -190,8 +190,8 @@ static bool judge_revision(struct world *world,
     const struct model *acked = ledger_state(&world->etcd.ledger, call->acked_state);
     uint64_t wanted = past.revision + past.preferred;
     uint64_t floor = is_local(call) ? 0 : call->acked_revision;
-    uint64_t mark =
-        call->request.is_etcd && !is_local(call) && acked != NULL ? acked->mark : 0;
+    const bool is_judged = !is_local(call) && acked != NULL;
+    uint64_t mark = call->request.is_etcd && is_judged ? acked->mark : 0;
     uint64_t *sights = world->stats->etcd;
     enum cs_status status = response->result.status;
     bool is_refused = status == CS_CHANGES_LOST || status == CS_FUTURE_REVISION;
@@ -203,13 +203,13 @@ static bool judge_revision(struct world *world,
         is_right = is_refused == (past.revision != 0) && response->revision >= floor &&
                    (wanted == 0 || is_future || is_lost);
         sights[ETCD_SAW_FUTURE] += is_future;
-        sights[!is_refused     ? ETCD_SAW_FALLBACK
-               : wanted < mark ? ETCD_SAW_COMPACTED
-                               : ETCD_SAW_LOST] += is_lost;
+        const size_t refusal = wanted < mark ? ETCD_SAW_COMPACTED : ETCD_SAW_LOST;
+        sights[is_refused ? refusal : ETCD_SAW_FALLBACK] += is_lost;
     } else if (wanted < response->current_revision) {
-        sights[call->is_later_page ? ETCD_SAW_PAGE : ETCD_SAW_PAST]++;
+        sights[ETCD_SAW_PAGE] += call->is_later_page;
+        sights[ETCD_SAW_PAST] += !call->is_later_page;
         const struct operation *read = &call->request.command.op;
-        if (read->number == OP_GET && !is_local(call) && acked != NULL &&
+        if (read->number == OP_GET && is_judged &&
             reads_erased(&world->etcd.ledger, acked, read, wanted)) {
             etcd_fail(world, call, "V8", "it shows an erased value");
         }

@@ -3,6 +3,7 @@
  * cores run with the server's limits. They know only the sizes of payloads, so minutes of traffic
  * take no time. Seat 2 is behind the link, which the connections of both others share.
  */
+#include "base/check.h"
 #include "base/limits.h"
 #include "unit/support/paxos_rig.h"
 
@@ -66,9 +67,7 @@ static void post(struct world *world, const struct paxos_message *message)
     bool is_urgent = paxos_is_urgent(message);
     struct lane *lane = &world->lanes[message->from][message->to][is_urgent];
     struct packet *packet = calloc(1, sizeof *packet);
-    if (packet == NULL) {
-        abort();
-    }
+    CHECK(packet != NULL);
     packet->message = *message;
     packet->first = 1 + (message->type == PAXOS_ACCEPT_SYNC ? message->accept_sync.from
                          : message->type == PAXOS_ACCEPT    ? message->accept.previous

@@ -218,6 +218,7 @@ static void a_revoked_key_gets_its_last_response_and_loses_its_connections(void 
 static int failing_binds;
 
 /* libzmq closes a port in the background, so the next bind fails only now and then. */
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int zmq_bind(void *socket, const char *endpoint)
 {
     int (*next)(void *, const char *) = NULL;

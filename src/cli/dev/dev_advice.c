@@ -29,6 +29,15 @@ enum {
 
 // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
 
+static void explain_error(int error, struct error *out)
+{
+    error_add(out, "%s",
+              error == EWOULDBLOCK  ? "it is in use by a running node"
+              : error == EOPNOTSUPP ? "it is on a network file system"
+              : error == EINVAL     ? "its file system cannot sync a directory"
+                                    : files_strerror(error).text);
+}
+
 /* Opens the directory as a node would, and leaves no new one behind. Returns an exit code. */
 static int try_directory(const char *path, uint32_t needed_mib, struct error *out)
 {
@@ -47,17 +56,13 @@ static int try_directory(const char *path, uint32_t needed_mib, struct error *ou
         error_add(out, "it needs %u MiB of free disk space", needed_mib);
         return CLI_IO_ERROR;
     }
-    error_add(out, "%s",
-              !is_plain
-                  ? "its path is too long, or has a double quote or control character"
-              : error == EWOULDBLOCK ? "it is in use by a running node"
-              : error == EOPNOTSUPP  ? "it is on a network file system"
-              : error == EINVAL      ? "its file system cannot sync a directory"
-                                     : files_strerror(error).text);
-    return !is_plain              ? CLI_USAGE
-           : error == EWOULDBLOCK ? CLI_UNAVAILABLE
-           : error != 0           ? CLI_UNUSABLE
-                                  : CLI_OK;
+    if (!is_plain) {
+        error_add(out,
+                  "its path is too long, or has a double quote or control character");
+        return CLI_USAGE;
+    }
+    explain_error(error, out);
+    return error == EWOULDBLOCK ? CLI_UNAVAILABLE : error != 0 ? CLI_UNUSABLE : CLI_OK;
 }
 
 /* The last node must find one segment after the others have taken all their space. */

@@ -17,7 +17,7 @@
  * dialed at the first. If any URL has https://, the node must encrypt, too.
  */
 bool as_etcd_set_members(struct settings *settings,
-                         const char *list,
+                         const char *text,
                          struct error *out_error);
 
 /* The same with initial-cluster, which must also have a URL that this node advertises. */

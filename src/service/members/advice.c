@@ -72,6 +72,14 @@ static enum kind find_kind_of_restored(const struct replica *replica,
                                                                          : OTHER_WORD;
 }
 
+static enum kind find_kind_of_awaiting(const struct survey *survey)
+{
+    if (survey->has_config || survey->is_learner) {
+        return EMPTY;
+    }
+    return survey->restores && !survey->is_restored ? MEMBER : AWAITING;
+}
+
 static enum kind
 find_kind(const struct replica *replica, const struct survey *survey, uint32_t seat)
 {
@@ -81,10 +89,7 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
         return UNREACHABLE;
     }
     if (id_is_awaited(sight.cluster_id)) {
-        bool is_alike = survey->restores && !survey->is_restored;
-        return survey->has_config || survey->is_learner ? EMPTY
-               : is_alike                               ? MEMBER
-                                                        : AWAITING;
+        return find_kind_of_awaiting(survey);
     }
     bool is_empty = id_is_none(sight.cluster_id);
     bool is_restored = origin_is_one(sight.cluster_id);

@@ -154,6 +154,7 @@ void zmq_version(int *major, int *minor, int *patch)
     *patch = 0;
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int zmq_ctx_set(void *context, int option, int value)
 {
     errno = EINVAL;
@@ -162,6 +163,7 @@ int zmq_ctx_set(void *context, int option, int value)
                : NEXT(zmq_ctx_set)(context, option, value);
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int zmq_setsockopt(void *socket, int option, const void *value, size_t bytes)
 {
     errno = EINVAL;
@@ -170,6 +172,7 @@ int zmq_setsockopt(void *socket, int option, const void *value, size_t bytes)
                : NEXT(zmq_setsockopt)(socket, option, value, bytes);
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int zmq_msg_get(const zmq_msg_t *message, int property)
 {
     return is("no-source") && property == ZMQ_SRCFD
