@@ -1,8 +1,8 @@
 /* etcd.c - `consens etcd`, and the program under the name etcd: a node from etcd's settings. */
-#include "base/log.h"
 #include "cli/commands.h"
+
+#include "base/log.h"
 #include "cli/console.h"
-#include "cli/server/etcd_package.h"
 #include "config/etcd/apply.h"
 #include "config/etcd/urls.h"
 #include "fs/files.h"
@@ -11,6 +11,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { HELP_COLUMNS = 80, LOG_MODE = 0640 };
@@ -99,6 +101,32 @@ static bool redirect_log(const struct as_etcd_raw_settings *raw, struct error *o
     return true;
 }
 
+/* ---- Debian's package etcd-server ---- */
+
+static const char HOME[] = "/var/lib/etcd";
+
+/*
+ * A node that has replaced Debian's etcd may still use that package's directory or user. Purging
+ * the seemingly unused package would delete them, so the node warns at its start.
+ */
+static void warn_of_package(const char *directory)
+{
+    struct stat home;
+    size_t bytes = strlen(HOME);
+    bool is_inside = strncmp(directory, HOME, bytes) == 0 &&
+                     (directory[bytes] == '/' || directory[bytes] == '\0');
+    bool is_user = geteuid() != 0 && stat(HOME, &home) == 0 && home.st_uid == geteuid();
+    // This script does the deleting. It stays after the package is removed, until the purge.
+    if ((is_inside || is_user) &&
+        access("/var/lib/dpkg/info/etcd-server.postrm", F_OK) == 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=etcd_package meaning=\"purging the package etcd-server stops "
+                 "etcd.service, and deletes its user, its settings and all data in "
+                 "/var/lib/etcd. Upgrading consens does not restart that service. See "
+                 "'Finish a Debian machine' in move-from-etcd.md\"");
+    }
+}
+
 /* ---- the command ---- */
 
 static int serve(const struct settings_source *source)
@@ -115,7 +143,7 @@ static int serve(const struct settings_source *source)
         return console_fail("etcd", CLI_USAGE, &error);
     }
     as_etcd_report(source->as_etcd, &settings);
-    etcd_package_warn(settings.as_etcd.directory);
+    warn_of_package(settings.as_etcd.directory);
     code = takeover_prepare(&settings, &error);
     if (code != 0) {
         return console_fail("etcd", code, &error);

@@ -9,7 +9,6 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "etcd/api/failure.h"
-#include "etcd/gateway/cors.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/gateway/json_call.h"
 #include "etcd/gateway/paths.h"
@@ -236,6 +235,46 @@ static bool run_until(struct exchange *exchange,
     return true;
 }
 
+/* ---- etcd's --cors: the origins whose web pages may call the API from a browser ---- */
+
+static bool is_listed(const struct settings *settings, struct cs_view origin)
+{
+    struct cs_view rest = view_of_text(settings->as_etcd.cors);
+    struct cs_view listed = {0};
+    bool is_found = false;
+    while (!is_found && origin.bytes > 0 && text_take_part(&rest, ',', &listed)) {
+        is_found = view_compare(text_trim(listed), origin) == 0;
+    }
+    return is_found;
+}
+
+/* Without that flag, no page of another site may (net/host.h). */
+static bool is_allowed_origin(const struct settings *settings,
+                              const struct host_head *head)
+{
+    return is_listed(settings, view_of_text("*")) || is_listed(settings, head->origin);
+}
+
+/* Appends the header lines that tell a browser so, if any apply. */
+static void put_cors_fields(const struct settings *settings,
+                            const struct http_request *request,
+                            struct cs_buffer *out)
+{
+    if (settings->as_etcd.cors[0] == '\0') {
+        return;
+    }
+    const struct cs_view any = view_of_text("*");
+    const struct cs_view origin =
+        is_listed(settings, any) ? any : host_head_of(request).origin;
+    if (is_listed(settings, origin)) {
+        text_append(out, "Access-Control-Allow-Origin: ");
+        buffer_append(out, origin.data, origin.bytes);
+        text_append(out, "\r\nAccess-Control-Allow-Methods: GET, POST, OPTIONS\r\n"
+                         "Access-Control-Allow-Headers: accept, authorization, "
+                         "content-type\r\n");
+    }
+}
+
 /* ---- the head ---------------------------------------------------------------------- */
 
 // Finds the target, and refuses DNS rebinding and cross-site calls that --cors does not allow.
@@ -245,7 +284,7 @@ static bool check_head(struct exchange *exchange)
     const struct http_request *request = exchange->request;
     const struct host_head head = host_head_of(request);
     struct refusal *refusal = &exchange->refusal;
-    if (request->refusal == NULL && cors_allows(settings, &head)) {
+    if (request->refusal == NULL && is_allowed_origin(settings, &head)) {
         return paths_find_target(request, &exchange->target, refusal);
     }
     return request->refusal == NULL && host_check(&head, settings, refusal) &&
@@ -499,7 +538,7 @@ static enum http_step serve(struct exchange *exchange)
     exchange->reply.stream = stream_open(exchange->session->gateway->etcd, method,
                                          &exchange->caller, exchange->request);
     exchange->reply.stream->user = user;
-    cors_put_fields(exchange->session->gateway->settings, exchange->request,
+    put_cors_fields(exchange->session->gateway->settings, exchange->request,
                     stream_fields(exchange->reply.stream));
     return HTTP_STEP_DONE;
 }
@@ -523,7 +562,7 @@ static void put_refusal(struct exchange *exchange, const struct refusal *refusal
 static void add_cors(struct exchange *exchange)
 {
     struct cs_buffer fields = {0};
-    cors_put_fields(exchange->session->gateway->settings, exchange->request, &fields);
+    put_cors_fields(exchange->session->gateway->settings, exchange->request, &fields);
     if (fields.bytes > 0) {
         buffer_append(&fields, exchange->reply.fields.data, exchange->reply.fields.bytes);
         buffer_fini(&exchange->fields);

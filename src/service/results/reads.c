@@ -2,11 +2,15 @@
 
 #include "base/check.h"
 #include "base/work.h"
+#include "kv/auth/accounts.h"
+#include "kv/etcd.h"
 #include "kv/history/history.h"
+#include "kv/kv.h"
 #include "kv/pace.h"
-#include "service/results/auth_reads.h"
-#include "service/results/lease_reads.h"
+#include "kv/store/list_page.h"
+#include "replica/inspect.h"
 #include "service/results/undo_reads.h"
+#include "wire/auth_change.h"
 #include "wire/client_response.h"
 #include "wire/user.h"
 
@@ -195,6 +199,185 @@ static bool try_page(const struct replica *replica,
     return true;
 }
 
+/* ---- auth_read, whose results never hold a password's hash ---- */
+
+enum { VISIT_BYTES = 8 }; // of a result, for each unit of work
+
+static void put_name(struct cs_buffer *page, struct cs_view name)
+{
+    buffer_append(page, name.data, name.bytes);
+    buffer_append(page, "", 1);
+}
+
+static enum auth_verdict get_user(const struct account *account, struct cs_buffer *page)
+{
+    for (uint32_t i = 0; account != NULL && i < account->role_count; i++) {
+        put_name(page, account->roles[i]);
+    }
+    return account != NULL ? AUTH_OK : AUTH_NO_USER;
+}
+
+static enum auth_verdict get_role(const struct role *role, struct cs_buffer *page)
+{
+    if (role == NULL) {
+        return AUTH_NO_ROLE;
+    }
+    if (view_is_text(role->name, ROLE_ROOT_NAME)) {
+        permission_pack(page, &(struct permission){.type = PERMISSION_READWRITE,
+                                                   .end = view_of("", 1)});
+        return AUTH_OK;
+    }
+    for (uint32_t i = 0; i < role->permission_count; i++) {
+        permission_pack(page, &role->permissions[i]);
+    }
+    return AUTH_OK;
+}
+
+static enum auth_verdict
+fill(const struct kv *kv, const struct operation *operation, struct cs_buffer *page)
+{
+    switch (operation->amount) {
+    case AUTH_GET_STATUS:
+        *buffer_extend(page, 1) = kv_auth_is_enabled(kv);
+        store_u64(buffer_extend(page, sizeof(uint64_t)), kv_auth_revision(kv));
+        return AUTH_OK;
+    case AUTH_GET_USER:
+        return get_user(kv_account_by_name(kv, operation->key), page);
+    case AUTH_GET_ROLE:
+        return get_role(kv_role_by_name(kv, operation->key), page);
+    case AUTH_LIST_USERS:
+        for (const struct account *account = kv_account_after(kv, view_of(NULL, 0));
+             account != NULL; account = kv_account_after(kv, account->name)) {
+            put_name(page, account->name);
+        }
+        return AUTH_OK;
+    case AUTH_LIST_ROLES:
+        for (const struct role *role = kv_role_after(kv, view_of(NULL, 0)); role != NULL;
+             role = kv_role_after(kv, role->name)) {
+            put_name(page, role->name);
+        }
+        return AUTH_OK;
+    default:
+        return AUTH_INVALID;
+    }
+}
+
+/* Sets the status and the value, which is in `page`. Returns the work. */
+static uint64_t serve_auth_read(const struct kv *kv,
+                                const struct operation *operation,
+                                struct cs_buffer *page,
+                                struct response *response)
+{
+    enum auth_verdict verdict = fill(kv, operation, page);
+    response->result.status = verdict == AUTH_OK ? CS_OK : CS_CHANGE_REFUSED;
+    response->result.value = view_of_buffer(page);
+    response->detail = view_of_text(auth_verdict_text(verdict));
+    return page->bytes * WORK_OF_VISIT / VISIT_BYTES;
+}
+
+/* ---- leases ---- */
+
+struct key_page {
+    struct cs_buffer *items;
+    uint64_t limit;
+    struct response *response;
+};
+
+static bool add_key(void *context, const struct kv_item *item)
+{
+    struct key_page *page = context;
+    struct response *response = page->response;
+    response->has_more =
+        response->list_count >= page->limit || page->items->bytes >= LIMIT_LIST_BYTES;
+    if (!response->has_more) {
+        const struct response_item entry = response_item_of(item, false);
+        response_item_pack(page->items, &entry);
+        response->list_count++;
+    }
+    return !response->has_more;
+}
+
+static bool look_at(const struct kv *kv,
+                    uint64_t user,
+                    uint64_t id,
+                    bool shows_keys,
+                    struct kv_lease *out_lease,
+                    struct response *response)
+{
+    enum kv_reason cause = kv_look_at_lease(kv, user, id, shows_keys, out_lease);
+    response->result.status = reason_status(cause);
+    response->detail = view_of_text(reason_text(cause));
+    return cause == REASON_NONE;
+}
+
+static uint64_t read_lease(const struct replica *replica,
+                           uint64_t user,
+                           const struct operation *operation,
+                           struct cs_buffer *page,
+                           struct response *response)
+{
+    const struct kv *kv = replica_state(replica);
+    struct kv_lease lease;
+    // An account may ask for the TTL alone, with a limit of 1. It then gets no key.
+    bool shows_keys = operation->listing.limit > 1 || kv_account_by_id(kv, user) == NULL;
+    if (!look_at(kv, user, operation->lease, shows_keys, &lease, response)) {
+        return 0;
+    }
+    const struct kv_item attached = {.lease = lease.id};
+    response->result.ttl_ms = lease.ttl_ms;
+    response->result.ttl_left_ms =
+        kv_ttl_left_ms(kv, &attached, replica_log_time_ms(replica));
+    response->is_list = true;
+    struct key_page keys = {page, operation->listing.limit, response};
+    if (shows_keys) {
+        kv_walk_lease(kv, lease.id, operation->listing.after, add_key, &keys);
+    }
+    return (response->list_count + kv_marked_count(kv)) * WORK_OF_VISIT;
+}
+
+static uint64_t list_leases(const struct kv *kv,
+                            uint64_t user,
+                            uint64_t after,
+                            struct cs_buffer *page,
+                            struct response *response)
+{
+    uint64_t count = 0;
+    bool is_account = kv_account_by_id(kv, user) != NULL;
+    uint64_t id = kv_lease_after(kv, user, after);
+    for (; id != 0 && count < CLIENT_LIST_DEFAULT_KEYS; count++) {
+        struct kv_lease lease;
+        // As in etcd, an account gets the list only if it may read the keys of all leases.
+        if (is_account && !look_at(kv, user, id, true, &lease, response)) {
+            page->bytes = 0;
+            return count * WORK_OF_STEP;
+        }
+        store_u64(buffer_extend(page, sizeof id), id);
+        id = kv_lease_after(kv, user, id);
+    }
+    response->has_more = id != 0;
+    return count * WORK_OF_STEP;
+}
+
+/*
+ * Reads the current state for this user (identity.user). The response's value is in `page`.
+ * Returns the work of the scan (base/work.h).
+ */
+static uint64_t serve_lease_read(const struct replica *replica,
+                                 uint64_t user,
+                                 const struct operation *operation,
+                                 struct cs_buffer *page,
+                                 struct response *out_response)
+{
+    const struct kv *kv = replica_state(replica);
+    *out_response = (struct response){.revision = kv_revision(kv)};
+    page->bytes = 0;
+    uint64_t work = operation->number == OP_LEASE
+                        ? read_lease(replica, user, operation, page, out_response)
+                        : list_leases(kv, user, operation->lease, page, out_response);
+    out_response->result.value = view_of_buffer(page);
+    return work;
+}
+
 /* ---- other reads ---- */
 
 /* The limits of the users' number and size bound it. */
@@ -254,13 +437,13 @@ bool read_try(const struct replica *replica,
         *work += memory->page.bytes * WORK_OF_VISIT / JSON_VISIT_BYTES;
         return true;
     case OP_AUTH_READ:
-        *work += auth_reads_serve(replica_state(replica), &read->op, &memory->page,
-                                  out_response);
+        *work += serve_auth_read(replica_state(replica), &read->op, &memory->page,
+                                 out_response);
         return true;
     case OP_LEASE:
     case OP_LEASES:
-        *work += lease_reads_serve(replica, read->user, &read->op, &memory->page,
-                                   out_response);
+        *work +=
+            serve_lease_read(replica, read->user, &read->op, &memory->page, out_response);
         return true;
     default:
         return try_key(replica, read, out_response);
