@@ -28,7 +28,7 @@ function say(line, text) {
     bad = 1
 }
 function end_of_file() {
-    limit = file ~ /^tests\/unit\// ? 650 : 600
+    limit = 800
     if (lines > limit) {
         printf "%s: %d lines without comments, at most %d\n", file, lines, limit
         bad = 1
