@@ -7,8 +7,15 @@
 
 #include "paxos/member.h"
 #include "paxos/member_health.h"
+#include "service/members/advice.h"
+#include "service/members/health_messages.h"
 #include "service/members/member_set.h"
+#include "service/pending/cluster.h"
+#include "service/reports/health.h"
+#include "service/reports/warning_kinds.h"
+#include "wire/exposition.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* True if no link among these members fails, so that they could work as a quorum. */
@@ -83,8 +90,8 @@ static void find_lasting_cuts(const struct peer_reports *reports,
     }
 }
 
-uint64_t
-overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other)
+static uint64_t
+clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other)
 {
     return (uint64_t)llabs(overview->clock_offset_ms[seat] -
                            overview->clock_offset_ms[other]);
@@ -96,8 +103,7 @@ static bool is_out_of_sync(const struct overview *overview, uint32_t seat)
     uint32_t agreeing_count = 0;
     MEMBER_SET_FOREACH(other, overview->known)
     {
-        agreeing_count +=
-            overview_clock_gap_ms(overview, seat, other) <= OVERVIEW_CLOCK_MS;
+        agreeing_count += clock_gap_ms(overview, seat, other) <= OVERVIEW_CLOCK_MS;
     }
     return 2 * agreeing_count <= mask_count(overview->known);
 }
@@ -150,9 +156,565 @@ void overview_take(const struct peer_reports *reports,
     find_lasting_cuts(reports, has_credential ? 0 : guarded & ~out->known, out);
 }
 
-/* Why an unready member cannot serve; a general text if the caller may not see its report. */
-const char *overview_obstacle(const struct overview *overview, uint32_t seat)
+/* Why an unready member cannot serve. The text follows its name. */
+static const char *obstacle_of(const struct overview *overview, uint32_t seat)
 {
     return mask_has(overview->known, seat) ? overview->reports[seat].obstacle
                                            : "cannot serve";
+}
+
+/* ---- the warnings and findings of /-/status ---- */
+
+/*
+ * One cause gives one message: a finding says only what this node's own warnings do not, and peers
+ * with the same problems share one.
+ */
+
+static uint32_t own_seat(const struct overview *overview)
+{
+    return replica_settings_of(overview->replica)->core.seat;
+}
+
+/* Names the peers that have the same kind of problem, since findings leave those out. */
+static void
+add_others(const struct overview *overview, const char *name, struct error *out)
+{
+    const struct cs_view kind = view_of_text(name);
+    uint32_t others = 0;
+    MEMBER_SET_FOREACH(seat, overview->warning & ~(1u << own_seat(overview)))
+    {
+        others |= (uint32_t)warning_kinds_has(overview->reports[seat].warnings, kind)
+                  << seat;
+    }
+    if (others != 0 && warning_kinds_problem(kind) != NULL) {
+        error_add(out, ". ");
+        advice_add_list(overview->replica, others, out);
+        error_add(out, " also %s %s", mask_count(others) == 1 ? "has" : "have",
+                  warning_kinds_problem(kind));
+    }
+}
+
+uint32_t findings_write_warnings(const struct overview *overview,
+                                 struct cs_view warnings,
+                                 const struct log_term *glossary,
+                                 struct json *json)
+{
+    const char *kinds = overview->reports[own_seat(overview)].warnings;
+    uint32_t count = 0;
+    json_open_array(json, "warnings");
+    for (const char *name, *text; warning_kinds_next(&warnings, &name, &text);) {
+        struct error message = {0};
+        (void)error_set(&message, "%s", text);
+        for (const struct log_term *at = glossary; at != NULL && at->term != NULL; at++) {
+            if (log_has_term(text, strlen(text), at->term)) {
+                error_add(&message, ". For %s, use %s", at->term, at->meaning);
+            }
+        }
+        if (!warning_kinds_is_covered(kinds, view_of_text(name))) {
+            count++;
+            add_others(overview, name, &message);
+            json_put_text(json, NULL, message.text);
+        }
+    }
+    json_close_array(json);
+    return count;
+}
+
+/* ---- the peers ---- */
+
+/* The problems of a member that this node's own warnings do not name (warning_kinds.h). */
+static struct error describe_problems(const struct overview *overview, uint32_t seat)
+{
+    return warning_kinds_describe(overview->reports[seat].warnings,
+                                  overview->reports[own_seat(overview)].warnings);
+}
+
+/* The voters whose trouble this node's warnings `learners` and `stuck` explain. */
+static uint32_t find_explained(const struct overview *overview)
+{
+    const struct paxos_view *view = replica_view(overview->replica);
+    const char *kinds = overview->reports[own_seat(overview)].warnings;
+    bool names_learners = warning_kinds_has(kinds, view_of_text("learners"));
+    return paxos_stuck_voters(replica_core(overview->replica)) |
+           (names_learners ? view->voters & ~view->voter_mask : 0);
+}
+
+/* Why a peer cannot serve; "" if it can, has the same reason as this node, or lacks a link. */
+static const char *find_obstacle(const struct overview *overview, uint32_t seat)
+{
+    uint32_t leader = replica_view(overview->replica)->leader_seat;
+    bool is_cut = leader != NO_SEAT && (mask_has(overview->cuts[seat], leader) ||
+                                        mask_has(overview->cuts[leader], seat));
+    const char *own = overview->reports[own_seat(overview)].obstacle;
+    const char *obstacle = obstacle_of(overview, seat);
+    return mask_has(overview->unready, seat) && !is_cut && strcmp(obstacle, own) != 0
+               ? obstacle
+               : "";
+}
+
+/* The peers among `seats` that serve, and have exactly these problems. */
+static uint32_t
+find_alike(const struct overview *overview, uint32_t seats, const char *problems)
+{
+    uint32_t alike = 0;
+    MEMBER_SET_FOREACH(seat, seats)
+    {
+        const struct error other = describe_problems(overview, seat);
+        alike |= (uint32_t)(find_obstacle(overview, seat)[0] == '\0' &&
+                            strcmp(other.text, problems) == 0)
+                 << seat;
+    }
+    return alike;
+}
+
+/* A report has only the kinds of the warnings, so a finding leads to that node for the details. */
+static void add_source(const struct overview *overview, uint32_t seat, struct error *out)
+{
+    const char *name = replica_name(overview->replica, seat);
+    if (warning_kinds_has(overview->reports[seat].warnings, view_of_text("stopping"))) {
+        return;
+    }
+    error_add(out,
+              replica_card(overview->replica, seat)->client[0] != '\0'
+                  ? ". For details, run `consens status --node %s`"
+                  : ". For details, read the log of %s",
+              name);
+}
+
+static void write_troubles(const struct overview *overview, struct json *json)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t left = (overview->unready | overview->warning) &
+                    replica_view(replica)->peers & ~find_explained(overview);
+    while (left != 0) {
+        uint32_t seat = (uint32_t)__builtin_ctz(left);
+        const char *obstacle = find_obstacle(overview, seat);
+        const struct error problems = describe_problems(overview, seat);
+        uint32_t seats =
+            obstacle[0] != '\0' ? 1u << seat : find_alike(overview, left, problems.text);
+        left &= ~seats;
+        struct error text = {0};
+        advice_add_list(replica, seats, &text);
+        if (obstacle[0] != '\0') {
+            error_add(&text, " %s%s", obstacle, problems.text[0] != '\0' ? ". It" : "");
+        }
+        if (problems.text[0] != '\0') {
+            error_add(&text, " %s %s", mask_count(seats) == 1 ? "has" : "have",
+                      problems.text);
+        }
+        add_source(overview, seat, &text);
+        if (obstacle[0] != '\0' || problems.text[0] != '\0') {
+            json_put_text(json, NULL, text.text);
+        }
+    }
+}
+
+/* Only members exchange reports. The warnings explain a node that has not joined or founded yet. */
+static bool should_have_reported(const struct replica *replica, uint32_t seat)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
+    return config->started != 0 && config->is_guest == 0 && member.is_known &&
+           !member.is_guest;
+}
+
+/* Adds a finding if the peer's state is unknown, or its release differs. */
+static void write_peer(const struct overview *overview, uint32_t seat, struct json *json)
+{
+    const struct replica *replica = overview->replica;
+    const char *name = replica_name(replica, seat);
+    const char *release = overview->reports[seat].release;
+    const char *own = overview->reports[own_seat(overview)].release;
+    struct error text = {0};
+    if (mask_has(overview->unknown & ~overview->unready & ~find_explained(overview),
+                 seat) &&
+        should_have_reported(replica, seat)) {
+        (void)error_set(
+            &text, "the state of %s is unknown: %s", name,
+            mask_has(overview->hidden, seat)
+                ? "it shows its state only to callers with a credential"
+            : mask_has(overview->late, seat)
+                ? "its reports are late. Check its load and its link"
+                : "it has sent no report yet. Releases before 0.8.0 send none");
+    } else if (mask_has(overview->known, seat) && strcmp(release, own) != 0) {
+        (void)error_set(&text, "%s runs release %s, and %s runs %s", name, release,
+                        replica_own_name(replica), own);
+    }
+    if (text.text[0] != '\0') {
+        json_put_text(json, NULL, text.text);
+    }
+}
+
+/* The warning `unreachable` already names the failed links that keep peers from this node. */
+static void write_links(const struct overview *overview, struct json *json)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t own = 1u << own_seat(overview);
+    uint32_t stated = replica_lacks_quorum(replica) ? 0 : member_set_of_unheard(replica);
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    {
+        MEMBER_SET_FOREACH(other, overview->cuts[seat])
+        {
+            uint32_t ends = 1u << seat | 1u << other;
+            struct error text = {0};
+            (void)error_set(&text, WARNING_LINK, replica_name(replica, seat),
+                            replica_name(replica, other));
+            if ((ends & own) == 0 || (ends & stated) == 0) {
+                json_put_text(json, NULL, text.text);
+            }
+        }
+    }
+}
+
+void findings_write(const struct overview *overview, struct json *json)
+{
+    const struct replica *replica = overview->replica;
+    struct error clocks;
+    json_open_array(json, "findings");
+    write_links(overview, json);
+    if (overview_explain_clocks(overview, &clocks)) {
+        json_put_text(json, NULL, clocks.text);
+    }
+    write_troubles(overview, json);
+    MEMBER_SET_FOREACH(seat,
+                       member_set_of_members(replica) & replica_view(replica)->peers)
+    {
+        write_peer(overview, seat, json);
+    }
+    json_close_array(json);
+}
+
+/* ---- clocks, /-/members and /-/metrics ---- */
+
+/*
+ * The member to compare a clock with: the most distant one among those that are in sync, if any.
+ * A nearer one would understate the gap that the warning is about.
+ */
+static uint32_t find_reference(const struct overview *overview, uint32_t seat)
+{
+    uint32_t in_sync = overview->known & ~overview->out_of_sync;
+    uint32_t farthest = seat;
+    MEMBER_SET_FOREACH(other, in_sync != 0 ? in_sync : overview->known)
+    {
+        if (clock_gap_ms(overview, seat, other) >
+            clock_gap_ms(overview, seat, farthest)) {
+            farthest = other;
+        }
+    }
+    return farthest;
+}
+
+/* Words one warning about all clocks that are out of sync. False: there are none; ignore `out`. */
+bool overview_explain_clocks(const struct overview *overview, struct error *out)
+{
+    out->text[0] = '\0';
+    MEMBER_SET_FOREACH(seat, overview->out_of_sync)
+    {
+        uint32_t other = find_reference(overview, seat);
+        bool is_ahead =
+            overview->clock_offset_ms[seat] > overview->clock_offset_ms[other];
+        error_add(
+            out, "%sthe clock of %s is %.1f s %s that of %s",
+            out->text[0] != '\0' ? ", and " : "", replica_name(overview->replica, seat),
+            (double)clock_gap_ms(overview, seat, other) / 1000,
+            is_ahead ? "ahead of" : "behind", replica_name(overview->replica, other));
+    }
+    error_add(out, ". Data and TTLs do not depend on it, but logins, certificates and "
+                   "reads at a time do. "
+                   "Check the time service (NTP) there");
+    return overview->out_of_sync != 0;
+}
+
+/* ---- /-/members ---- */
+
+void overview_write_member(const struct overview *overview,
+                           uint32_t seat,
+                           struct json *json)
+{
+    const struct node_report *report = &overview->reports[seat];
+    if (!mask_has(overview->known, seat)) {
+        json_put_null(json, "report");
+        return;
+    }
+    json_open_object(json, "report");
+    json_put_text(json, "release", report->release);
+    json_put_bool(json, "serves", !mask_has(overview->unready, seat));
+    json_open_array(json, "warnings");
+    struct cs_view rest = view_of_text(report->warnings);
+    for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
+        json_put_string(json, NULL, kind);
+    }
+    json_close_array(json);
+    json_open_array(json, "hears");
+    MEMBER_SET_FOREACH(other, report->links & member_set_of_members(overview->replica))
+    {
+        json_put_text(json, NULL, replica_name(overview->replica, other));
+    }
+    json_close_array(json);
+    json_put_i64(json, "clock_offset_ms", overview->clock_offset_ms[seat]);
+    const struct error problems = warning_kinds_describe(report->warnings, "");
+    json_put_text(json, "problems", problems.text[0] != '\0' ? problems.text : NULL);
+    json_close_object(json);
+}
+
+/* ---- /-/metrics ---- */
+
+static void write_warning_metric(const struct overview *overview, struct cs_buffer *out)
+{
+    struct metric metric = metric_of(out, "gauge", "consens_member_warning",
+                                     "1 for each kind of warning that a member reports.");
+    MEMBER_SET_FOREACH(seat, overview->warning)
+    {
+        char text[sizeof overview->reports[seat].warnings];
+        const struct metric_label labels[] = {
+            {"member", replica_name(overview->replica, seat)},
+            {"kind", text},
+            {0}};
+        struct cs_view rest = view_of_text(overview->reports[seat].warnings);
+        for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
+            (void)snprintf(text, sizeof text, "%.*s", (int)kind.bytes,
+                           (const char *)kind.data);
+            metric_add(&metric, labels, 1);
+        }
+    }
+}
+
+/* One sample for each pair of members. A link that neither end has reported on is left out. */
+static void write_link_metric(const struct overview *overview, struct cs_buffer *out)
+{
+    const struct replica *replica = overview->replica;
+    struct metric metric = metric_of(out, "gauge", "consens_link_failed",
+                                     "1 if both members run, but their link fails.");
+    uint32_t members = member_set_of_members(replica);
+    MEMBER_SET_FOREACH(seat, members)
+    {
+        uint32_t others =
+            mask_has(overview->links_known, seat) ? members : overview->links_known;
+        MEMBER_SET_FOREACH(other, others & UINT32_MAX << (seat + 1))
+        {
+            const struct metric_label ends[] = {{"member", replica_name(replica, seat)},
+                                                {"peer", replica_name(replica, other)},
+                                                {0}};
+            metric_add(&metric, ends, mask_has(overview->cuts[seat], other));
+        }
+    }
+}
+
+/* etcd's /metrics has these too, because a node that replaces etcd may have no other port. */
+void overview_write_backup_metrics(const struct overview *overview, struct cs_buffer *out)
+{
+    struct metric age =
+        metric_of(out, "gauge", "consens_backup_age_seconds",
+                  "Time since any node served a whole backup, if this one knows.");
+    if (overview->knows_backup) {
+        metric_add_us(&age, NULL, overview->backup_age_ms * 1000);
+    }
+    metric_write_counter(out, "consens_backups_total",
+                         "Whole backups that this node has served.",
+                         overview->backups_count);
+}
+
+void overview_write_metrics(const struct overview *overview, struct cs_buffer *out)
+{
+    struct metric serves =
+        metric_of(out, "gauge", "consens_member_serves",
+                  "1 if the member reports that it serves. Absent without a report.");
+    struct metric skew = metric_of(
+        out, "gauge", "consens_member_clock_skew_seconds",
+        "Distance of the member's clock from the others; 0 while it agrees with most.");
+    struct metric_label member[] = {{"member", NULL}, {0}};
+    MEMBER_SET_FOREACH(seat, overview->known)
+    {
+        member[0].value = replica_name(overview->replica, seat);
+        metric_add(&serves, member, !mask_has(overview->unready, seat));
+    }
+    MEMBER_SET_FOREACH(seat, overview->known)
+    {
+        uint32_t other =
+            mask_has(overview->out_of_sync, seat) ? find_reference(overview, seat) : seat;
+        member[0].value = replica_name(overview->replica, seat);
+        metric_add_us(&skew, member, clock_gap_ms(overview, seat, other) * 1000);
+    }
+    write_warning_metric(overview, out);
+    write_link_metric(overview, out);
+    overview_write_backup_metrics(overview, out);
+}
+
+/* ---- the summary ---- */
+
+/* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
+static void add_clause(const struct replica *replica,
+                       uint32_t seats,
+                       const char *of_one,
+                       const char *of_several,
+                       struct error *out)
+{
+    if (seats != 0) {
+        error_add(out, "%s", out->text[0] != '\0' ? ", and " : "");
+        advice_add_list(replica, seats, out);
+        error_add(out, " %s", mask_count(seats) == 1 ? of_one : of_several);
+    }
+}
+
+/* Names the members that are unreachable, and the voters that do not count. */
+static struct error list_faults(const struct overview *overview)
+{
+    const struct replica *replica = overview->replica;
+    const struct paxos_view *view = replica_view(replica);
+    const struct paxos_core *core = replica_core(replica);
+    uint32_t all = member_set_of_members(replica);
+    uint32_t own = 1u << replica_settings_of(replica)->core.seat;
+    uint32_t heard = all & (view->heard_mask | own);
+    // A node that does not vote may not learn whether the others do.
+    uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
+    struct error faults = {0};
+    add_clause(replica, all & ~heard, "is unreachable", "are unreachable", &faults);
+    add_clause(replica, heard & view->voters & ~voters, "does not vote", "do not vote",
+               &faults);
+    uint32_t stuck = heard & voters & paxos_stuck_voters(core);
+    add_clause(replica, stuck, "has stopped storing writes",
+               "have stopped storing writes", &faults);
+    // The rest of the sentence covers this node.
+    // Without a quorum or a leader, the peers cannot serve either; that is no cause.
+    uint32_t unready = (overview->unready & own) == 0 ? overview->unready : 0;
+    uint32_t unfit = ~paxos_fit_members(core);
+    MEMBER_SET_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
+    {
+        const char *state = mask_has(unfit, seat)
+                                ? health_message_of(paxos_trouble_of(core, seat))->state
+                                : obstacle_of(overview, seat);
+        add_clause(replica, 1u << seat, state, state, &faults);
+    }
+    return faults;
+}
+
+static void
+add_faulty(const struct overview *overview, const char *faults, struct error *out)
+{
+    const struct paxos_view *view = replica_view(overview->replica);
+    uint32_t tolerated = overview->tolerated;
+    if (tolerated == 0) {
+        error_add(out, "%s: the cluster works, but cannot lose another %s", faults,
+                  view->voters == view->members ? "node" : "voter");
+    } else {
+        error_add(out, "%s: the cluster works, and can lose %u more", faults, tolerated);
+    }
+}
+
+static void
+add_complete(const struct overview *overview, const char *state, struct error *out)
+{
+    const struct replica *replica = overview->replica;
+    const struct paxos_view *view = replica_view(replica);
+    uint32_t count = mask_count(view->voters);
+    uint32_t others = member_set_of_members(replica) & ~view->voters;
+    const char *noun = others == 0 ? "node" : "voter";
+    if (count == 1) {
+        error_add(out, "The only %s is %s, and the cluster cannot lose it", noun, state);
+    } else if (count == 2) {
+        error_add(out, "Both %ss are %s, and the cluster cannot lose either", noun,
+                  state);
+    } else if (overview->tolerated == 0) {
+        error_add(out, "All %u %ss are %s, but one failure could cause an outage", count,
+                  noun, state);
+    } else {
+        error_add(out, "All %u %ss are %s, and the cluster can lose %u", count, noun,
+                  state, overview->tolerated);
+    }
+    uint32_t replicas = others & paxos_latest_of(replica_core(replica))->replicas;
+    struct error rest = {0};
+    add_clause(replica, others & ~replicas,
+               count == 1 ? "votes once a third node is ready" : "does not vote yet",
+               "do not vote yet", &rest);
+    add_clause(replica, replicas, "is a replica", "are replicas", &rest);
+    error_add(out, "%s%s", others != 0 ? "; " : "", rest.text);
+}
+
+/* Names the failed links and the wrong clocks. Each clause begins with a semicolon. */
+static struct error list_links_and_clocks(const struct overview *overview)
+{
+    const struct replica *replica = overview->replica;
+    struct error text = {0};
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    {
+        uint32_t count = mask_count(overview->cuts[seat]);
+        if (count > 0) {
+            error_add(&text,
+                      count == 1 ? "; the link between %s and " : "; the links of %s to ",
+                      replica_name(replica, seat));
+            advice_add_list(replica, overview->cuts[seat], &text);
+            error_add(&text, count == 1 ? " fails" : " fail");
+        }
+    }
+    uint32_t clock_count = mask_count(overview->out_of_sync);
+    if (clock_count > 0) {
+        error_add(&text, "; the %s of ", clock_count == 1 ? "clock" : "clocks");
+        advice_add_list(replica, overview->out_of_sync, &text);
+        error_add(&text, " %s out of sync", clock_count == 1 ? "is" : "are");
+    }
+    return text;
+}
+
+/* Names the peers that cannot be called healthy, although the cluster has all its votes. */
+static struct error list_doubts(const struct overview *overview)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t peers = replica_view(replica)->peers;
+    uint32_t others = peers & ~overview->unready;
+    uint32_t troubled = 0;
+    MEMBER_SET_FOREACH(seat, others & overview->warning)
+    {
+        const struct error problems = describe_problems(overview, seat);
+        troubled |= (uint32_t)(problems.text[0] != '\0') << seat;
+    }
+    struct error text = {0};
+    add_clause(replica, peers & overview->unready, "cannot serve", "cannot serve", &text);
+    add_clause(replica, troubled, "has a warning", "have warnings", &text);
+    add_clause(replica, others & overview->unknown, "is in an unknown state",
+               "are in an unknown state", &text);
+    return text;
+}
+
+const char *
+summary_write(const struct overview *overview, uint32_t warning_count, struct error *out)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t seat = replica_settings_of(replica)->core.seat;
+    const char *own = replica_own_name(replica);
+    const struct error faults = list_faults(overview);
+    const struct error remarks = list_links_and_clocks(overview);
+    bool has_faults = faults.text[0] != '\0';
+    if (mask_has(overview->unready, seat)) {
+        (void)error_set(out, "%s %s%s%s%s.", own, obstacle_of(overview, seat),
+                        has_faults ? ": " : "", faults.text, remarks.text);
+        return "down";
+    }
+    // Balancers act on the word, so the peers' warnings, links and clocks change only the
+    // sentence, unless they cost a tolerated failure.
+    uint32_t count = mask_count(replica_view(replica)->voters);
+    bool is_full = cluster_is_full(replica);
+    bool is_ok = !has_faults && !is_full && warning_count == 0 &&
+                 overview->tolerated == count - paxos_quorum_accept(count);
+    const struct error doubts = list_doubts(overview);
+    bool is_healthy = is_ok && remarks.text[0] == '\0' && doubts.text[0] == '\0';
+    out->text[0] = '\0';
+    if (has_faults) {
+        add_faulty(overview, faults.text, out);
+    } else {
+        add_complete(overview, is_healthy ? "healthy" : "up", out);
+    }
+    error_add(out, "%s", remarks.text);
+    if (is_full) {
+        error_add(out, "; %s rejects new values for lack of space", own);
+    } else if (replica_lacks_room(replica)) {
+        error_add(out, "; the store is out of space");
+    } else if (!has_faults && warning_count > 0) {
+        error_add(out, "; %u %s attention", warning_count,
+                  warning_count == 1 ? "warning needs" : "warnings need");
+    }
+    if (!has_faults && doubts.text[0] != '\0') {
+        error_add(out, "; %s", doubts.text);
+    }
+    error_add(out, ".");
+    return is_ok ? "ok" : "degraded";
 }

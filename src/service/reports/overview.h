@@ -32,19 +32,11 @@ struct overview { // the masks and arrays go by seat, and include this node
     uint32_t cuts[PAXOS_MEMBERS_MAX]; // lasting failures of links to higher seats
 };
 
-/* ---- overview.c ---- */
-
 /* `warnings` is this node's list, from warnings_collect(). */
 void overview_take(const struct peer_reports *reports,
                    struct cs_view warnings,
                    bool has_credential,
                    struct overview *out);
-/* Why an unready member cannot serve. The text follows its name. */
-const char *overview_obstacle(const struct overview *overview, uint32_t seat);
-uint64_t
-overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other);
-
-/* ---- findings.c ---- */
 
 /* Writes `warnings`, and returns their number. `glossary` translates their terms, unless NULL. */
 uint32_t findings_write_warnings(const struct overview *overview,
@@ -52,10 +44,6 @@ uint32_t findings_write_warnings(const struct overview *overview,
                                  const struct log_term *glossary,
                                  struct json *json);
 void findings_write(const struct overview *overview, struct json *json);
-/* The problems of a member that this node's own warnings do not name (warning_kinds.h). */
-struct error findings_describe_problems(const struct overview *overview, uint32_t seat);
-
-/* ---- overview_output.c ---- */
 
 /* The fields of one member in /-/members. */
 void overview_write_member(const struct overview *overview,
@@ -67,8 +55,6 @@ void overview_write_backup_metrics(const struct overview *overview,
                                    struct cs_buffer *out);
 /* Sets `out` to a message on all clocks that are out of sync. False: there are none. */
 bool overview_explain_clocks(const struct overview *overview, struct error *out);
-
-/* ---- summary.c ---- */
 
 /* Sets `out` to one sentence about the cluster. Returns "ok", "degraded" or "down" (not ready). */
 const char *
