@@ -148,6 +148,9 @@ try_mutant() {
     local number=$1 killer=$5 log="$results/$1.log"
     case $killer in
     fuzz:*) build_corpora "$number" "${killer#fuzz:}" ;;
+    # These mutants share objects, so one is built at a time.
+    sim:*-alone*) flock "$results/unchecked" make --no-print-directory VARIANT=release \
+        MUTANT="$number" ALONE=1 "build/release/mutant/$number/sim" ;;
     *) build release "$number" "${killer%%:*}" ;;
     esac >"$log" 2>&1 || killer=none
     case $killer in
