@@ -103,6 +103,7 @@ void config_admit(struct paxos_config *config,
                   uint32_t seat,
                   const struct applicant *applicant)
 {
+    CHECK(!mask_has(paxos_config_members(config), seat));
     config->node[seat] = config_node_of(applicant->incarnation);
     config->name[seat] = applicant->name;
     config->incarnation[seat] = applicant->incarnation;

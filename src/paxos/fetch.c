@@ -59,6 +59,8 @@ static void note_answer(struct paxos_core *core, const struct paxos_message *mes
 static void fetch_more(struct paxos_core *core)
 {
     struct fetch *fetch = &core->fetch;
+    CHECK(fetch->is_active);
+    CHECK(core->role <= PAXOS_FOLLOWER);
     fetch->is_waiting = !core_disk_keeps_up(core, core->settings.message_bytes);
     if (!fetch->is_waiting && fetch->streak < 2) {
         fetch->asked = 0;
@@ -203,6 +205,9 @@ bool fetch_install(struct paxos_core *core,
                    const struct paxos_message *message,
                    cs_slot upto)
 {
+    // A leader's log only grows by its own proposals (I1).
+    CHECK(core->role != PAXOS_LEADER);
+    CHECK(!core->repair.is_active);
     // Entries that do not fit in memory are fetched again later.
     cs_slot room = core->log.decided + core->settings.ring_entries / 2;
     upto = upto < room ? upto : room;

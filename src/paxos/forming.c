@@ -70,6 +70,9 @@ static bool all_have_formed(const struct paxos_core *core)
 
 static void draw_config(struct paxos_core *core)
 {
+    // Only member 0 creates a cluster's Config, and only once (C8).
+    CHECK(core->settings.seat == 0);
+    CHECK(!has_config(core));
     struct paxos_config *config = &core->config;
     config->cluster_id = core->settings.fresh_cluster_id;
     config->epoch = 1;
@@ -205,6 +208,9 @@ void forming_receive_start(struct paxos_core *core, const struct paxos_message *
 
 static void open_for_votes(struct paxos_core *core)
 {
+    // A node votes only with Config and START on its disk (C8).
+    CHECK(core->config_is_durable);
+    CHECK(core->config.started != 0);
     core->is_start_durable = true;
     core->role = gate_is_needed(core) ? PAXOS_GATED : PAXOS_FOLLOWER;
     core->election.my_ballot.epoch = core->config.epoch;

@@ -55,6 +55,10 @@ static uint32_t best_heir(const struct paxos_core *core)
 static void start_handover(struct paxos_core *core, uint32_t target)
 {
     struct proposer *proposer = &core->proposer;
+    // One handover runs at a time, to another voter (E8).
+    CHECK(proposer->handover_target == NO_SEAT);
+    CHECK(target != core->settings.seat);
+    CHECK(mask_has(known_members_voters(core), target));
     proposer->handover_target = target;
     proposer->handover_began_ms = core->now_ms;
     proposer->handover_sent_ms = 0;
@@ -151,6 +155,7 @@ void handover_continue(struct paxos_core *core)
     if (target == NO_SEAT) {
         return;
     }
+    CHECK(core->role == PAXOS_LEADER); // a handover ends with the leadership
     if (core->now_ms >=
         proposer->handover_began_ms + paxos_member_stall_ms(core, target)) {
         handover_pause(core);

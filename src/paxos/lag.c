@@ -9,6 +9,7 @@
 
 void lag_note_proof(struct paxos_core *core, cs_slot slot, uint64_t began_ms)
 {
+    CHECK(began_ms <= core->now_ms);
     core->proof = (struct paxos_proof){.is_given = true, .slot = slot, .at_ms = began_ms};
 }
 

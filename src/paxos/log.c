@@ -219,6 +219,8 @@ void core_stage_after(struct paxos_core *core,
                       cs_slot from,
                       struct paxos_digest from_chain)
 {
+    CHECK(from >= core->log.base);
+    CHECK(from <= core->log.length);
     struct staging *staging = &core->staging;
     staging->is_active = true;
     staging->ballot = ballot;
@@ -245,6 +247,8 @@ bool staging_add(struct staging *staging,
                  uint32_t count,
                  uint64_t capacity)
 {
+    CHECK(staging->is_active);
+    CHECK(staging->count <= capacity);
     if (count > capacity - staging->count) {
         return false;
     }
@@ -281,6 +285,10 @@ static uint32_t count_held(const struct paxos_core *core)
 bool core_install_staged(struct paxos_core *core, struct paxos_ballot ballot)
 {
     struct staging *staging = &core->staging;
+    // Only the log of the promised ballot may change the accepted ballot (A2).
+    CHECK(staging->is_active);
+    CHECK(ballot_equal(staging->ballot, ballot));
+    CHECK(ballot_equal(core->promised, ballot));
     staging->is_active = false;
     uint32_t held = count_held(core);
     // A leader that was overtaken must not replace decided entries (A2). sync.c has compared

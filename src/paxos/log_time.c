@@ -22,6 +22,7 @@ static uint64_t silence_max_ms(const struct paxos_core *core)
 
 static void run_from(struct paxos_core *core, uint64_t time_ms)
 {
+    CHECK(core->role == PAXOS_LEADER); // the time without a leader does not count (T3)
     core->proposer.clock = (struct log_clock){
         .time_ms = time_ms,
         .confirmed_ms = core->now_ms,

@@ -96,6 +96,7 @@ void core_persist(struct paxos_core *core,
 {
     struct paxos_persist *persist = &core->effects->persist;
     CHECK(persist->kind == PAXOS_PERSIST_NONE);
+    CHECK(first_slot + entry_count <= core->log.length + 1);
     core->last_token++;
     persist->kind = kind;
     persist->token = core->last_token;
@@ -140,6 +141,7 @@ void core_halt(struct paxos_core *core, uint32_t reason, uint32_t peer)
 
 void core_take(struct paxos_core *core, uint32_t first, uint32_t count)
 {
+    CHECK(core->effects->taken_count == 0); // the effects hold one range
     core->effects->taken_first = first;
     core->effects->taken_count = count;
 }

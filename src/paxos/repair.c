@@ -43,6 +43,7 @@ void repair_init(struct paxos_core *core, const struct paxos_recovered *recovere
 
 static void send_fetch(struct paxos_core *core, uint32_t seat, cs_slot first)
 {
+    CHECK(core->repair.is_active);
     core->repair.is_waiting = !core_disk_keeps_up(core, core->settings.message_bytes);
     if (core->repair.is_waiting) {
         return;
@@ -237,6 +238,8 @@ static void rejoin(struct paxos_core *core)
 static void finish_piece(struct paxos_core *core, cs_slot first, uint32_t count)
 {
     struct repair *repair = &core->repair;
+    CHECK(first + count - 1 == core->log.length);
+    CHECK(core->log.length <= repair->last);
     drop_part(core); // it begins before the new end of the log
     search_succeed(&repair->search);
     repair->start_asked = 0;
@@ -426,6 +429,9 @@ void repair_receive_entries(struct paxos_core *core, const struct paxos_message 
 {
     const struct paxos_entries *log = &message->log;
     struct repair *repair = &core->repair;
+    // A node with lost slots never leads (E5), and writes only after its startup check (G2).
+    CHECK(repair->is_active);
+    CHECK(core->role == PAXOS_FOLLOWER);
     if (core->effects->persist.kind != PAXOS_PERSIST_NONE || log->from > repair->last) {
         return;
     }

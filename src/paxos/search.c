@@ -1,5 +1,7 @@
 #include "paxos/search.h"
 
+#include "base/check.h"
+
 enum {
     SWEEPS_MAX = 3,    // a peer without a copy may have obtained one since
     PAUSE_MS = 1000,   // between two sweeps
@@ -34,6 +36,7 @@ bool search_next(struct search *search,
     if (search_is_everyone(peers, skipped)) {
         skipped = lacking;
     }
+    CHECK((peers & ~skipped) != 0); // or the loop would not end
     do {
         search->seat = (search->seat + 1) % PAXOS_MEMBERS_MAX;
     } while (((peers & ~skipped) >> search->seat & 1u) == 0);

@@ -9,6 +9,9 @@
 static void fetch_rest(struct paxos_core *core)
 {
     struct staging *staging = &core->staging;
+    CHECK(staging->is_active);
+    CHECK(ballot_equal(staging->ballot, core->promised));
+    CHECK(staging_end(staging) < staging->sync_length);
     uint32_t seat = core_seat_of(core, staging->ballot);
     struct paxos_message *message = core_send_now(core, PAXOS_FETCH, seat);
     message->ballot = staging->ballot;
@@ -20,6 +23,9 @@ static void fetch_rest(struct paxos_core *core)
 static void
 enter_stream(struct paxos_core *core, struct paxos_ballot ballot, uint64_t stream)
 {
+    // A stream's Accepts extend a whole log that was accepted under its ballot (A3).
+    CHECK(ballot_equal(core->accepted, ballot));
+    CHECK(!core->repair.is_active);
     core->stream.id = stream;
     core->stream.expected = 1;
     core->stream.wants_ack = true;

@@ -54,6 +54,7 @@ void apply_fini(struct replica *replica)
     while (replica->backlog.count > 0) {
         pop(&replica->backlog);
     }
+    CHECK(replica->backlog.bytes == 0);
 }
 
 /* ---- steps ---- */
@@ -63,6 +64,7 @@ static void begin_slot(struct replica *replica)
     struct backlog *backlog = &replica->backlog;
     const struct decided_slot *slot = STAILQ_FIRST(&backlog->slots);
     CHECK(slot->entry.slot == replica->applied + 1);
+    CHECK(slot->entry.slot <= replica->view.decided);
     backlog->is_begun = true;
     backlog->spans_turns = false;
     backlog->digest_before = kv_digest(replica->kv);
@@ -97,6 +99,8 @@ static void note_command(struct replica *replica, struct slot_run *run)
 static void end_slot(struct replica *replica)
 {
     struct backlog *backlog = &replica->backlog;
+    CHECK(backlog->is_begun);
+    CHECK(!kv_is_applying(replica->kv));
     replica->levels.needed = backlog->run.needed_level;
     if (!slot_end(&backlog->run)) {
         set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.seat);

@@ -98,6 +98,7 @@ bool checkpoints_note(struct checkpoints *checkpoints,
         (!is_own && !is_near(checkpoints, slot))) {
         return false;
     }
+    CHECK(!is_own || slot > checkpoints->applied); // each slot is applied once (I8)
     struct checkpoint *row = &checkpoints->table[row_of(checkpoints, slot)];
     if (row->slot != slot) {
         *row = (struct checkpoint){.slot = slot};

@@ -175,6 +175,10 @@ static void
 rewrite(struct replica *replica, const struct cs_view *payloads, uint32_t count)
 {
     struct log_repair *repair = &replica->repair;
+    // Only lost slots that are decided are rewritten (P4).
+    CHECK(count > 0);
+    CHECK(repair->fault.first + count - 1 <= repair->fault.last);
+    CHECK(repair->fault.last <= replica->view.decided);
     const struct paxos_persist record = {.kind = PAXOS_PERSIST_REPAIR,
                                          .first_slot = repair->fault.first,
                                          .entry_count = count};

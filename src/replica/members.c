@@ -5,6 +5,7 @@
  * and addresses. The process that responds at a member's address is taken for that member (G5), so
  * a stated address is only tried, and enters the book once the member takes part from there.
  */
+#include "base/check.h"
 #include "replica/internal.h"
 #include "wire/reader.h"
 
@@ -283,6 +284,7 @@ static void offer_card(struct replica *replica,
                        const struct card *card,
                        bool is_of_cluster)
 {
+    CHECK(seat != replica->settings.core.seat); // no peer may change this node's card
     struct members *members = &replica->members;
     struct contact *contact = &members->contacts[seat];
     const struct paxos_route *route = &contact->route;

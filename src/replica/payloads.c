@@ -79,6 +79,8 @@ void payloads_fini(struct payloads *payloads)
             unlink_body(payloads, payloads->chains[i]);
         }
     }
+    CHECK(payloads->count == 0);
+    CHECK(payloads->bytes == 0);
     free(payloads->chains);
     *payloads = (struct payloads){0};
 }

@@ -135,6 +135,10 @@ static bool is_time(const struct replica *replica)
 static void begin(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
+    // A snapshot has the state between two slots, and the worker writes one file at a time.
+    CHECK(!replica->backlog.is_begun);
+    CHECK(saving->stage == SAVE_NONE);
+    CHECK(!replica_is_receiving(replica));
     saving->stage = SAVE_WALKING;
     saving->is_wanted = false;
     saving->number++;
@@ -160,6 +164,7 @@ static void begin(struct replica *replica)
 static void send_records(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
+    CHECK(saving->stage == SAVE_WALKING);
     if (saving->unwritten_bytes == 0) {
         saving->written_ms = replica->now_ms;
     }
@@ -174,6 +179,7 @@ static void send_records(struct replica *replica)
 static void finish(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
+    CHECK(saving->records.bytes == 0); // all were sent
     send_order(replica,
                (struct snapshot_order){.kind = ORDER_FINISH, .head = saving->head});
     buffer_fini(&saving->records);
@@ -415,6 +421,11 @@ static void compact_log(struct replica *replica)
         replica->now_ms < saving->held_until_ms) {
         return;
     }
+    // The log is compacted only up to a durable snapshot of decided and applied slots (S5).
+    CHECK(saving->stage == SAVE_DURABLE);
+    CHECK(saving->head.slot > saving->base.slot);
+    CHECK(saving->head.slot <= replica->applied);
+    CHECK(saving->head.slot <= replica->view.decided);
     struct wal_base base = snapshot_base_of(&saving->head);
     base.keep = find_keep(replica);
     saving->stage = SAVE_COMPACTING;
@@ -433,6 +444,7 @@ void saves_note_compacted(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
     CHECK(saving->stage == SAVE_COMPACTING);
+    CHECK(saving->log_bytes >= saving->log_bytes_at_begin);
     saving->stage = SAVE_NONE;
     saving->is_hurried = saving->is_flawed = false;
     saving->damage[0] = '\0';

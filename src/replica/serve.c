@@ -76,6 +76,9 @@ void serve_fetch(struct replica *replica, const struct paxos_serve *serve)
 {
     CHECK(serve->first >= 1);
     CHECK(serve->first <= serve->last);
+    // Undecided slots go only to the promised ballot, or to a node that verifies them (A8, P5).
+    CHECK(serve->last <= replica->view.decided || serve->for_repair != 0 ||
+          ballot_is(serve->ballot, replica->view.promised));
     bool is_known = serve->last <= replica->view.length;
     CHECK(is_known || serve->first > replica->view.length);
     if (is_known && serve->first > replica->view.base) {

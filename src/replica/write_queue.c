@@ -144,6 +144,8 @@ struct write_pack write_queue_pack(struct write_queue *queue,
     batch_start(builder);
     // Growing step by step would copy large commands again.
     uint64_t count = (uint64_t)queue->own_count + queue->foreign_count;
+    CHECK((count == 0) == TAILQ_EMPTY(&queue->items));
+    CHECK(queue->foreign_bytes <= queue->bytes);
     uint64_t bytes = queue->bytes + count * BATCH_ELEMENT_HEAD_BYTES_MAX;
     (void)buffer_reserve(&builder->bytes, smaller(bytes, limits->batch_bytes_max));
     const struct write_item *item = NULL;

@@ -315,6 +315,8 @@ void sessions_finish_write(struct sessions *sessions,
     }
     begin_change(sessions, session);
     note_use(session, command, time_ms);
+    // A write has one result, so it replaces only that of an earlier write (I14).
+    CHECK(place_of(session, command->sequence)->sequence < command->sequence);
     *place_of(session, command->sequence) = (struct kept){
         .sequence = command->sequence,
         .status = response->result.status,
