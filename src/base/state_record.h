@@ -17,7 +17,6 @@
 enum {
     STATE_RECORD_HEAD_BYTES = 8,
     // The largest key, owner and value, or a stored response with the most names of added keys.
-    // Only long keys take a record more than 2,304 bytes beyond the value, where 0.5.0 stops.
     STATE_RECORD_BYTES_MAX = LIMIT_VALUE_BYTES + 128 * 1024,
 };
 
@@ -33,11 +32,10 @@ struct state_record { // points into the parsed bytes
 bool state_record_take(struct cs_view *rest, struct state_record *out_record);
 
 /*
- * Looks for the one record in which a backup of this cluster level differs from its snapshot.
+ * Looks for the one record in which a backup differs from its snapshot.
  * Returns true to end the search; `out` then is empty, or has records of the same total size.
  */
 typedef bool (*state_record_editor)(const struct state_record *record,
-                                    uint32_t level,
                                     struct cs_buffer *out);
 
 #endif

@@ -148,7 +148,6 @@ void replica_read_snapshot(struct replica *replica,
                                          .bytes = SNAPSHOT_RANGE_BYTES,
                                          .cookie = BACKUP_COOKIE + request_id,
                                          .head.file_bytes = file_bytes,
-                                         .head.level = kv_backup_level(replica->kv),
                                          .edit = kv_backup_edit};
     replica->callbacks.order_snapshot(replica->callbacks.context, &order);
 }

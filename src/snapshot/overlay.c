@@ -85,7 +85,7 @@ static bool search_chunk(struct overlay *overlay,
     struct state_record record = {0};
     bool has_ended = reader->status != WAL_OK;
     while (!has_ended && state_record_take(&rest, &record)) {
-        has_ended = edit(&record, reader->head.level, &records);
+        has_ended = edit(&record, &records);
     }
     if (records.bytes > 0) {
         CHECK(records.bytes == STATE_RECORD_HEAD_BYTES + record.fields.bytes);
@@ -115,8 +115,7 @@ static void replace_ends(struct overlay *overlay, struct snapshot_reader *reader
 bool overlay_make(struct overlay *overlay,
                   const struct files *files,
                   cs_slot slot,
-                  state_record_editor edit,
-                  uint32_t level)
+                  state_record_editor edit)
 {
     struct snapshot_reader reader;
     if (overlay->slot == slot) {
@@ -126,7 +125,6 @@ bool overlay_make(struct overlay *overlay,
     bool has_ended =
         snapshot_reader_open(&reader, files, slot, SNAPSHOT_ANY_TYPE) != WAL_OK ||
         reader.head.level < LEVEL_ACCOUNTS;
-    reader.head.level = (uint32_t)smaller(reader.head.level, level);
     for (uint64_t chunk = 0; !has_ended && chunk < reader.head.chunk_count; chunk++) {
         has_ended = search_chunk(overlay, &reader, chunk, edit);
     }

@@ -24,8 +24,7 @@ struct overlay {
 bool overlay_make(struct overlay *overlay,
                   const struct files *files,
                   cs_slot slot,
-                  state_record_editor edit,
-                  uint32_t level);
+                  state_record_editor edit);
 /* Changes the bytes that were read at `offset` of the snapshot. */
 void overlay_apply(const struct overlay *overlay,
                    uint8_t *data,

@@ -217,8 +217,8 @@ static void read(struct snapshot_worker *worker,
     char name[FILES_NAME_BYTES];
     notice->kind = NOTICE_BYTES;
     notice->offset = order->offset;
-    if (order->edit != NULL && !overlay_make(&worker->overlay, files, order->slot,
-                                             order->edit, order->head.level)) {
+    if (order->edit != NULL &&
+        !overlay_make(&worker->overlay, files, order->slot, order->edit)) {
         return;
     }
     snapshot_name(name, SNAPSHOT_FINISHED, order->slot);

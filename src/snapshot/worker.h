@@ -50,7 +50,7 @@ struct snapshot_order {
     struct snapshot_head head;
     struct cs_view data; // valid during the call
     // READ: `head` has the snapshot's size, if the file may be longer (W9).
-    // READ: makes the file a backup, of at most the level in `head`. NULL: it is sent as it is.
+    // READ: makes the file a backup. NULL: it is sent as it is.
     state_record_editor edit;
 };
 

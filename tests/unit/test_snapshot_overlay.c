@@ -1,4 +1,4 @@
-/* A snapshot that is sent as a backup has no login key, and the lowest level that suffices. */
+/* A snapshot that is sent as a backup has no login key. */
 #include "kv/auth/account_records.h"
 #include "kv/records/backup.h"
 #include "kv/records/record.h"
@@ -105,7 +105,6 @@ static struct snapshot_report send(void)
     struct snapshot_worker *from = snapshot_worker_new(&node->files, KV_RECORD_NEWEST);
     struct snapshot_worker *to = snapshot_worker_new(&client->files, KV_RECORD_NEWEST);
     struct snapshot_order read = {ORDER_READ, .bytes = SNAPSHOT_RANGE_BYTES,
-                                  .head.level = kv_backup_level(kv),
                                   .edit = kv_backup_edit};
     struct snapshot_report report;
     for (uint64_t bytes = 1; read.offset < bytes;) {
@@ -127,7 +126,7 @@ static struct snapshot_report send(void)
 }
 
 /* Replaces the state by that of the backup. Loading checks its digest. */
-static void restore(uint32_t level)
+static void restore(void)
 {
     const struct wal_recovery recovery = {.base.slot = RIG_SLOT};
     struct state_file file;
@@ -135,8 +134,8 @@ static void restore(uint32_t level)
     kv = state_file_load(&client->files, &recovery, &file);
     assert_non_null(kv);
     assert_null(kv_login_key(kv));
-    assert_int_equal(kv_level(kv), level);
-    assert_int_equal(file.head.level, level);
+    assert_int_equal(kv_level(kv), LEVEL_OWN);
+    assert_int_equal(file.head.level, LEVEL_OWN);
 }
 
 static void the_key_is_in_neither_chunk_nor_parity(void **state)
@@ -147,7 +146,7 @@ static void the_key_is_in_neither_chunk_nor_parity(void **state)
     const struct snapshot_report report = send();
     assert_int_equal(report.repaired_count + report.bad_spares, 0);
     assert_true(sim_disk_make_unreadable(client->disk, RIG_NAME, RIG_PAGE));
-    restore(LEVEL_OWN);
+    restore();
     assert_true(kv_auth_is_enabled(kv));
 }
 
@@ -159,7 +158,7 @@ static void the_key_is_found_in_a_later_group(void **state)
     save(SNAPSHOT_GROUP_CHUNKS + 1);
     const struct snapshot_report report = send();
     assert_int_equal(report.repaired_count + report.bad_spares, 0);
-    restore(LEVEL_OWN);
+    restore();
 }
 
 static void a_bad_sector_anywhere_reveals_and_loses_nothing(void **state)
@@ -172,7 +171,7 @@ static void a_bad_sector_anywhere_reveals_and_loses_nothing(void **state)
         save(0);
         assert_true(sim_disk_make_unreadable(node->disk, RIG_NAME, page * RIG_PAGE));
         assert_int_equal(send().head.file_bytes, PAGES * RIG_PAGE);
-        restore(LEVEL_OWN);
+        restore();
     }
 }
 
@@ -183,29 +182,17 @@ static void a_state_that_is_written_elsewhere_loses_the_key(void **state)
     struct error error;
     enable_auth();
     assert_true(state_file_write(&client->files, kv, &head, &error));
-    restore(LEVEL_OWN);
+    restore();
 }
 
-static void ordinary_data_gets_the_level_of_the_earlier_release(void **state)
+static void a_state_without_accounts_is_sent_as_it_is(void **state)
 {
     (void)state;
     put_chunks(2);
     apply(OP_PUT, LIMIT_SHORT_KEY_BYTES, 1);
     save(1);
     assert_int_equal(send().bad_spares, 0);
-    restore(LEVEL_MEMBERS);
-}
-
-static void a_long_key_or_its_tombstone_keeps_the_level(void **state)
-{
-    (void)state;
-    apply(OP_PUT, LIMIT_SHORT_KEY_BYTES + 1, 1);
-    for (int i = 0; i < 3; i++) {
-        save(0);
-        (void)send();
-        restore(LEVEL_OWN);
-        apply(OP_DELETE, LIMIT_SHORT_KEY_BYTES + 1, 0);
-    }
+    restore();
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -217,8 +204,7 @@ int main(void)
         TEST(the_key_is_found_in_a_later_group),
         TEST(a_bad_sector_anywhere_reveals_and_loses_nothing),
         TEST(a_state_that_is_written_elsewhere_loses_the_key),
-        TEST(ordinary_data_gets_the_level_of_the_earlier_release),
-        TEST(a_long_key_or_its_tombstone_keeps_the_level),
+        TEST(a_state_without_accounts_is_sent_as_it_is),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

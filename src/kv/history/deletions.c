@@ -62,7 +62,6 @@ void deletions_add(struct deletions *deletions,
     CHECK(twin == NULL); // deletions_drop()
     TAILQ_INSERT_TAIL(&deletions->queue, deletion, by_revision);
     deletions->bytes += sizeof *deletion + key.bytes;
-    deletions->has_had_long_key |= key.bytes > LIMIT_SHORT_KEY_BYTES;
     while (deletions->bytes > LIMIT_DELETIONS_BYTES) {
         deletions_forget(deletions, TAILQ_FIRST(&deletions->queue)->revision);
     }

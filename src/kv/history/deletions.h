@@ -24,7 +24,6 @@ struct deletions {
     struct deletion_queue queue; // by revision, the oldest first
     uint64_t bytes;
     uint64_t forgotten; // the highest revision of a discarded tombstone; 0: none
-    bool has_had_long_key;
 };
 
 void deletions_init(struct deletions *deletions);
