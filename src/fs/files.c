@@ -366,7 +366,6 @@ struct files real_disk_files(struct real_disk *disk)
         .allocate = allocate,
         .shrink = shrink,
         .reserve = volume_reserve,
-        .trim = volume_trim,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,

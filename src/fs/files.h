@@ -91,11 +91,6 @@ struct files {
      * NULL: this directory keeps no space for snapshots (W9).
      */
     int (*reserve)(void *context, int handle, uint64_t bytes);
-    /*
-     * Truncates a file to `bytes`, but keeps its space. -ENOSPC: other programs would take that
-     * space; the file may then have more zeros at its end. Set if `reserve` is.
-     */
-    int (*trim)(void *context, int handle, uint64_t bytes);
     int (*sync_file)(void *context, int handle); // data and size
     int64_t (*size_of)(void *context, int handle);
     int (*identify)(void *context, int handle, struct files_identity *out_identity);

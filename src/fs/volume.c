@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -20,10 +19,6 @@
 
 enum {
     MARGIN_BYTES = 1024 * 1024, // exceeds the metadata among a file's blocks
-    TRIAL_BYTES = 128 * 1024,
-    TRIAL_MS =
-        500, // a program that waits for free space has taken it by then, even under load
-    ROOMY_BYTES = 256 * 1024 * 1024, // with more free space, no program is waiting for it
     BALLAST_BYTES = 8 * 1024 * 1024,
     BALLAST_STEP_BYTES = 128 * 1024, // a rename needs about 600 KiB
 };
@@ -94,37 +89,6 @@ static uint64_t reserve_most(int handle, uint64_t offset, uint64_t end)
                     end - offset);
     }
     return offset;
-}
-
-/* The sync makes ext4 release the blocks. */
-static int cut(int handle, uint64_t bytes)
-{
-    bool is_done = TEMP_FAILURE_RETRY(ftruncate(handle, (off_t)bytes)) == 0 &&
-                   TEMP_FAILURE_RETRY(fsync(handle)) == 0;
-    return is_done ? 0 : -errno;
-}
-
-/*
- * No call shortens a file without freeing its space, so the space is reserved again at once. On a
- * nearly full volume, a trial with a small part first shows whether it stays free for this user.
- */
-int volume_trim(void *context, int handle, uint64_t bytes)
-{
-    (void)context;
-    uint64_t owned_bytes = find_owned_bytes(handle);
-    if (owned_bytes > bytes + MARGIN_BYTES && volume_free_bytes(handle) < ROOMY_BYTES) {
-        int result = cut(handle, owned_bytes);
-        result = result != 0 ? result : cut(handle, owned_bytes - TRIAL_BYTES);
-        (void)poll(NULL, 0, TRIAL_MS);
-        if (result != 0 || volume_free_bytes(handle) < TRIAL_BYTES - TRIAL_BYTES / 4) {
-            return result != 0 ? result : -ENOSPC;
-        }
-    }
-    if (TEMP_FAILURE_RETRY(ftruncate(handle, (off_t)bytes)) != 0) {
-        return -errno;
-    }
-    (void)reserve_most(handle, bytes, owned_bytes);
-    return TEMP_FAILURE_RETRY(fsync(handle)) == 0 ? 0 : -errno;
 }
 
 /* ---- the ballast ---- */

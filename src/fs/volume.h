@@ -12,9 +12,8 @@
 uint64_t volume_free_bytes(int handle); // for this user; UINT64_MAX: unknown
 uint64_t volume_used_bytes(int handle); // 0: unknown
 
-/* `reserve` and `trim` of struct files. */
+/* `reserve` of struct files. */
 int volume_reserve(void *context, int handle, uint64_t bytes);
-int volume_trim(void *context, int handle, uint64_t bytes);
 
 /*
  * XFS may refuse a rename on a full volume. So a running node keeps a ballast file there, whose

@@ -13,7 +13,7 @@
 
 enum {
     SNAPSHOT_CHUNK_FULL_BYTES = 1024 * 1024,
-    // A nearly full chunk plus the largest record of release 0.3.0, which reads no larger chunk.
+    // A nearly full chunk plus the largest record that the default limits allow.
     // The disk budget relies on this size, too (replica/budget.c).
     SNAPSHOT_CHUNK_BYTES_MAX = SNAPSHOT_CHUNK_FULL_BYTES - 1 + LIMIT_VALUE_DEFAULT_BYTES +
                                2 * LIMIT_SHORT_KEY_BYTES + 256,

@@ -250,16 +250,3 @@ void snapshot_writer_fini(struct snapshot_writer *writer)
     buffer_fini(&writer->index);
     *writer = (struct snapshot_writer){.handle = -1};
 }
-
-void snapshot_trim(const struct files *files, cs_slot slot)
-{
-    struct snapshot_reader reader;
-    if (slot == 0 || files->reserve == NULL) {
-        return;
-    }
-    if (snapshot_reader_open(&reader, files, slot, SNAPSHOT_ANY_TYPE) == WAL_OK &&
-        files->size_of(files->context, reader.handle) > (int64_t)reader.head.file_bytes) {
-        (void)files->trim(files->context, reader.handle, reader.head.file_bytes);
-    }
-    snapshot_reader_close(&reader);
-}

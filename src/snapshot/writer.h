@@ -65,7 +65,4 @@ enum wal_status snapshot_writer_end_copy(struct snapshot_writer *writer);
 /* Removes the file, or makes it a spare, unless it is finished. */
 void snapshot_writer_fini(struct snapshot_writer *writer);
 
-/* Cuts the zeros after a finished snapshot off its file: earlier releases refuse them (W9). */
-void snapshot_trim(const struct files *files, cs_slot slot);
-
 #endif

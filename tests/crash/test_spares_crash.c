@@ -128,9 +128,6 @@ static bool play_rounds(struct run *run)
     for (int round = 0; round < ROUNDS && is_going; round++) {
         is_going = append(run, ROUND_SLOTS) && abandon_copy(run) && compact(run);
     }
-    if (is_going) {
-        snapshot_trim(&run->log->files, run->log->twin->base.slot);
-    }
     return is_going && !sim_disk_is_off(run->log->disk);
 }
 

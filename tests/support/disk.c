@@ -334,18 +334,6 @@ static int shrink(void *context, int handle, uint64_t bytes)
     return fate == FATE_DO ? 0 : disk_error_of(disk, fate);
 }
 
-static int trim(void *context, int handle, uint64_t bytes)
-{
-    struct inode *inode = inode_of(disk_of(context), handle);
-    if (inode == NULL) {
-        return -EBADF;
-    }
-    uint64_t owned_bytes = inode_owned_bytes(inode);
-    int result = shrink(context, handle, bytes);
-    inode->reserved_bytes = owned_bytes;
-    return result;
-}
-
 static int reserve(void *context, int handle, uint64_t bytes)
 {
     struct sim_disk *disk = disk_of(context);
@@ -451,7 +439,6 @@ struct files sim_disk_files(struct sim_disk *disk)
         .allocate = allocate,
         .shrink = shrink,
         .reserve = disk->can_reserve ? reserve : NULL,
-        .trim = trim,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,

@@ -165,12 +165,6 @@ int engine_close(struct engine **engine_slot)
         last_served_write(&engine->files, engine->recovery.boot,
                           service_shown_slot(engine->service));
     }
-    if (status == WAL_OK && engine->replica != NULL && !wants_restart(engine)) {
-        // The log may or may not have completed a compaction in flight.
-        snapshot_trim(&engine->files, replica_storage_of(engine->replica).snapshot_slot);
-        snapshot_trim(&engine->files,
-                      replica_next_base(engine->replica, &(uint64_t){0}).slot);
-    }
     routers_close(engine);
     peer_discovery_fini(&engine->discovery);
     peers_close(&engine->peers);

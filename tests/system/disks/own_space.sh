@@ -79,15 +79,12 @@ insist -XDELETE "$(url 0)/more/?recurse" >"$work/out"
 until_true 20 takes_values 0
 is "deletes make room" 0 $?
 
-# ---- the way back to 0.9.0, from a snapshot that is shorter than its file
+# ---- a start from a snapshot that is shorter than its file
 insist -XDELETE "$(url 0)/big/?recurse" >"$work/out"
 until_true 20 has_tail 0 && until_true 20 has_tail 2
 is "a smaller snapshot has zeros after it" 0 $?
 kill_nine 10
 kill_nine 12
-for i in 0 2; do # btrfs frees no part of an extent, so a stop cannot cut the zeros off without free space
-    [ "${systems[i]}" != btrfs ] || { rm "$work/volume-$i/other" && sync -f "$work/volume-$i"; }
-done
 stop 0
 kill_nine 2
 kill_nine 1
