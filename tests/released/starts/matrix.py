@@ -1,4 +1,4 @@
-"""matrix.py RELEASED THIS all|sample: see README.md. Runs in the directory that interrupted.sh prepares."""
+"""matrix.py PROGRAM all|sample: see README.md. Runs in the directory that interrupted.sh prepares."""
 import concurrent.futures
 import json
 import os
@@ -8,7 +8,8 @@ import signal
 import sys
 
 from bench import ETCD, KEYS, NODE, PEER_URL, Bench, ask, ask_etcd, enter_network, names, until
-from procedures import BACKUP, OLD_KEYS, PROCEDURES, interrupt, is_ready, start_peer, write_backup
+from procedures import BACKUP, OLD_KEYS, PROCEDURES, interrupt, is_ready, start_peer
+from stored import load
 
 SETTINGS = {
     'start': {},
@@ -109,9 +110,10 @@ def describe(state):
     return f'{state.procedure} [{" ".join(marks)}]'
 
 
-def compare(released, this, state, command):
-    """Returns the difference, or None."""
-    (old, old_names), (new, new_names) = (record(program, state, command) for program in (released, this))
+def compare(this, state, command):
+    """Returns the difference from what 0.6.0 did, or None."""
+    old, old_names = state.outcomes[command][0], set(state.outcomes[command][1])
+    new, new_names = record(this, state, command)
     changes = [f' {sign}{name}' for sign, some in (('-', old_names - new_names), ('+', new_names - old_names))
                for name in sorted(some) if os.path.dirname(name) not in some]
     if old == new and not changes:
@@ -143,27 +145,28 @@ def check_own(this, state):
     return None if re.fullmatch(expected, found) else f'this build: {describe(state)}: {found}'
 
 
-def submit_all(pool, released, this, is_all):
-    pool.submit(write_backup, released).result()
+def submit_all(pool, this, is_all):
+    stored = load(pathlib.Path(__file__).with_name('0.6.0.tar.xz'))
     plan = [(procedure, None, COMMANDS) for procedure in CHOSEN or PROCEDURES] if is_all else SAMPLE
-    searches = [(program, procedure, commands, pool.submit(interrupt, program, procedure, wanted))
-                for procedure, wanted, commands in plan for program in (released, this)]
-    for program, procedure, commands, search in searches:
+    searches = [(procedure, pool.submit(interrupt, this, procedure, wanted)) for procedure, wanted, _ in plan]
+    for procedure, wanted, commands in plan:
+        states = [state for state in stored if state.procedure == procedure]
+        if wanted:
+            states = [next(state for state in states if any(re.search(wanted, name) for name in names(state.directory)))]
+        print(f'directories from {procedure} of 0.6.0: {len(states)}')
+        yield from ((state, command, pool.submit(compare, this, state, command)) for state in states for command in commands)
+    for procedure, search in searches:
         states = search.result()
-        print(f'directories from {procedure} of {"this build" if program == this else "0.6.0"}: {len(states)}')
-        for state in states:
-            if program == this:
-                yield state, 'again', pool.submit(check_own, this, state)
-            else:
-                yield from ((state, command, pool.submit(compare, released, this, state, command)) for command in commands)
+        print(f'directories from {procedure} of this build: {len(states)}')
+        yield from ((state, 'again', pool.submit(check_own, this, state)) for state in states)
 
 
-def main(released, this, extent):
+def main(this, extent):
     lines = pathlib.Path(__file__).with_name('corrections.txt').read_text().splitlines()
     corrections = {line: 0 for line in lines if line and not line.startswith('#')}
     failed = 0
     with concurrent.futures.ProcessPoolExecutor(16, initializer=enter_network) as pool:  # they mostly wait
-        cases = list(submit_all(pool, released, this, extent == 'all'))
+        cases = list(submit_all(pool, this, extent == 'all'))
         for state, command, case in cases:
             finding = f'{describe(state)} {command}: {case.exception()}' if case.exception() else case.result()
             if finding is None:

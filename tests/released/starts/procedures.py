@@ -26,6 +26,7 @@ class State:
     procedure: str = ''
     call: int = 0
     directory: pathlib.Path = None
+    outcomes: dict = dataclasses.field(default_factory=dict)  # of a stored directory: what each command of its release did
 
 
 def put(count, port=PORT):

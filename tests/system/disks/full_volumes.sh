@@ -97,12 +97,9 @@ end_cluster
 # ---- a volume that the release d24b885 has filled beyond the limit
 segment=40M
 use_tmpfs 0 300M
-consens=$("$here/../released/build.sh" d24b885) start_on 0
+tar -C "$work/volume-0" --no-same-owner -xf "$here/../released/d24b885/full.tar.xz" || exit 1
+{ cat "$work/40M.cfg" && printf 'cluster\n    node\n' && node_entry n0 "${ports[0]}"; } >"$work/n0.cfg"
+spawn_node 0 "$consens" server --config "$work/n0.cfg" --node n0 --data "$work/volume-0/data" --adopt
 until_true 30 is_ready 0
-head -c 1000000 /dev/zero >"$work/value"
-like "d24b885 fills its volume" '^507$' \
-    "$(curl -sS -m 60 -T "$work/value" -o /dev/null -w '%{http_code}\n' "$(url 0)/big/[1-150]")"
-kill_nine 0
-start_on 0
-until_true 30 is_ready 0
+is "the volume of d24b885 opens with its keys" 107 "$(field 0 keys)"
 can_be_emptied "after d24b885" 0

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# On a directory that an interrupted procedure of 0.6.0 has left, each command does what 0.6.0 does, except for listed
+# On a directory that an interrupted procedure of 0.6.0 has left, each command does what 0.6.0 did, except for listed
 # corrections. An interrupted procedure of this build leaves the old keys or the new (tests/released/starts/README.md).
 # This runs a fixed sample; FAULTS=all runs the whole matrix.
 # needs: root
@@ -9,7 +9,6 @@ wants_memory=yes
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 starts=$here/../released/starts
-released=$(TMPDIR=/tmp "$here/../released/build.sh" bb73c27) || exit 1
 libraries=$PWD/build/starts # /dev/shm may be mounted with noexec
 mkdir -p "$libraries" "$work/originals" && cd "$work" || exit 1
 for source in "$starts/copies.c" "$here/failing_call.c"; do
@@ -18,5 +17,11 @@ for source in "$starts/copies.c" "$here/failing_call.c"; do
 done
 printf 'cluster\n    node\n        n0\n            http = 127.0.0.1:7100\n' >n0.cfg
 
-ASAN_OPTIONS=verify_asan_link_order=0 /usr/bin/python3 -uB "$starts/matrix.py" "$released" "$consens" "${FAULTS:-sample}"
+export ASAN_OPTIONS=verify_asan_link_order=0
+if [ -n "${STORE:-}" ]; then
+    /usr/bin/python3 -uB "$starts/store.py" "$consens" "$STORE"
+    is "$STORE is written" 0 $?
+    exit
+fi
+/usr/bin/python3 -uB "$starts/matrix.py" "$consens" "${FAULTS:-sample}"
 is 'each difference is a listed correction, and no keys are lost' 0 $?
