@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# build.sh RELEASE [debug|release]: builds the program of an earlier release from
+# build.sh RELEASE [debug|release]: builds the program of the last release from
 # program-RELEASE.tar.xz, once, and prints its path. The variant `release` is optimized, and has
 # libconsens beside the program. Several tests may call this at the same time.
 set -eu
@@ -8,7 +8,7 @@ release=${1:-}
 variant=${2:-debug}
 sources=tests/released/program-$release.tar.xz
 if [ ! -e "$sources" ] || [[ ! $variant =~ ^(debug|release)$ ]]; then
-    echo "usage: build.sh RELEASE [debug|release], with one of" tests/released/program-*.tar.xz >&2
+    echo "usage: build.sh RELEASE [debug|release], with RELEASE from" tests/released/program-*.tar.xz >&2
     exit 2
 fi
 to=$PWD/build/released/$release
@@ -20,12 +20,9 @@ exec 9>"$to/lock"
 flock 9
 if [ ! -e "$program" ] || { [ "$variant" = release ] && [ ! -e "$to/${goals[0]}" ]; }; then
     tar -xJf "$sources" -C "$to" --no-same-owner
-    # The LIBS of d24b885 name libmsgpackc, which it does not use and msgpack-c 6 does not have.
-    libs=()
-    [ "$release" != d24b885 ] || libs=(LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm')
     env -u MAKEFLAGS -u MAKELEVEL -u WERROR -u LTO \
         make -s -C "$to" -j "${JOBS:-$(nproc)}" VARIANT="$variant" CFLAGS='-g0 -w' \
-        "${libs[@]}" "${goals[@]}" >"$to/log" 2>&1 || {
+        "${goals[@]}" >"$to/log" 2>&1 || {
         tail -n 20 "$to/log" >&2
         exit 1
     }

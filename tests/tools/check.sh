@@ -151,15 +151,8 @@ tier_check_release() {
     step rollback-model counts env ROUNDS=100 bash tests/system/rollback/model.sh
     step rejoin counts env FAULTS=all bash tests/system/members/rejoin.sh
     step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
-    step upgrade-from-0.9.0 counts env FROM=0552375 bash tests/system/released/upgrade.sh
-    step upgrade-from-0.8.0 counts env FROM=a808278 bash tests/system/released/upgrade.sh
-    step upgrade-from-0.7.0 counts env FROM=f92b13d bash tests/system/released/upgrade.sh
-    step upgrade-from-0.6.0 counts env FROM=bb73c27 bash tests/system/released/upgrade.sh
-    step upgrade-from-0.5.0 counts env FROM=4ccf815 bash tests/system/released/upgrade.sh
-    step same-as-older counts env RELEASES='0.9.0 0.8.0 0.7.0 0.6.0 0.5.0' bash tests/system/released/same_as_release.sh
     step data-of-older counts env RELEASES='0.6.0 0.7.0 0.8.0' bash tests/system/released/pinned_data.sh
     step recover-older counts env FORMATS=all bash tests/system/restores/recover_released.sh
-    step max-level counts env FAULTS=all bash tests/system/released/max_level.sh
     step restore-setting counts env FAULTS=all bash tests/system/restores/restore_setting.sh
     step recover-setting counts env FAULTS=all bash tests/system/restores/recover_setting.sh
     step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh

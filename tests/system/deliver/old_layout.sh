@@ -22,6 +22,10 @@ is 'the version becomes the directory, with its permissions' "0 directory $befor
 is '... and its local changes' 'a:9 built:7 sub/b:1 sub/built:7 ..data/sub' "$(files) $(readlink d/sub)"
 is '... without a reload, or a rest' '' "$(cat reloads)$(find . -name '.d.*')"
 
+rm -rf d .d.consens && tar --no-same-owner -xf "$here/../released/0.6.0/sync.tar.xz"
+convert
+is 'a directory of 0.6.0, which notes no origin, is converted too' '0 directory a:1 sub/b:1' "$? $(stat -c %F d) $(files)$(cat reloads)"
+
 write_earlier -- false 2>err
 convert --mode 644
 is 'a reload that was due runs, and the directory still follows --mode' 'x 755' "$(cat reloads) $(stat -c %a d)"

@@ -11,7 +11,7 @@ earlier=$("$here/../released/build.sh" f8d4873) || exit 1
 # The runs of each script. `mixed` has the commands of the last release, and the nodes of this build.
 declare -A programs=([earlier]=$earlier [mixed]=$earlier [current]=$consens) runs=()
 for script in offline http etcd msgpack data; do runs[$script]='earlier current'; done
-for script in commands secure cluster added-in-0.{6,7,8,9}.0; do runs[$script]='earlier mixed current'; done
+for script in commands secure cluster users usage undo history; do runs[$script]='earlier mixed current'; done
 scripts=("${!runs[@]}")
 cd "$work" || exit 1
 free_ports $((5 * ${#scripts[@]}))
