@@ -261,7 +261,6 @@ struct paxos_settings {
     uint32_t tell_ms; // idle time before decisions are reported (A6); 2. 0: resend_ms
     uint32_t read_widen_ms; // until a read round goes to all members (R6); 2. 0: at once
     uint32_t vote_trip_ms;  // round trips count as at least this long for votes (A12); 0
-    uint32_t level_max;     // cluster/max-level, which it advertises (K3); 0: none
     struct paxos_id origin; // identifies the restored backup (C9); otherwise none
 };
 

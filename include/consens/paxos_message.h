@@ -159,11 +159,10 @@ enum paxos_trouble { // why a member cannot be relied on to store writes (Z12)
     PAXOS_TROUBLE_SNAPSHOT,  // its log cannot continue without one (S6)
     PAXOS_TROUBLE_STOPPING,
     // The others find these. A member reports STUCK, too, if its sync is (E10).
-    PAXOS_TROUBLE_UNNAMED,  // its release reports that it is unfit, but not why
-    PAXOS_TROUBLE_STUCK,    // its log lacks decided slots and does not grow
-    PAXOS_TROUBLE_LAGGING,  // its log grows, but is seconds behind
-    PAXOS_TROUBLE_ABSTAINS, // it has lost slots (P5) or has no leader's log yet (M1)
-    PAXOS_TROUBLE_STARTING, // (G2)
+    PAXOS_TROUBLE_STUCK = 7, // its log lacks decided slots and does not grow
+    PAXOS_TROUBLE_LAGGING,   // its log grows, but is seconds behind
+    PAXOS_TROUBLE_ABSTAINS,  // it has lost slots (P5) or has no leader's log yet (M1)
+    PAXOS_TROUBLE_STARTING,  // (G2)
     PAXOS_TROUBLE_DOWN,
 };
 
@@ -180,7 +179,7 @@ struct paxos_heartbeat_reply {
     uint32_t gated;
     uint32_t disk_us;  // median of recent syncs; UINT32_MAX: unfit as successor (E6)
     uint32_t abstains; // 1: has lost slots (P5) or is a learner (M1)
-    uint32_t trouble;  // enum paxos_trouble; NONE for a receiver of an earlier release
+    uint32_t trouble;  // enum paxos_trouble
     uint32_t unused;
 };
 
@@ -242,7 +241,7 @@ struct paxos_change { // CHANGE and CHANGE_REPLY, under the leader's ballot
     uint32_t kind;    // enum paxos_change_kind
     uint32_t verdict; // enum paxos_verdict
     uint32_t about;   // member index
-    uint32_t trouble; // of `about`; NONE from and for an earlier release
+    uint32_t trouble; // of `about`
 };
 
 struct paxos_promise {
@@ -289,10 +288,8 @@ struct paxos_accepted { // from a follower, or as the leader's vote (A12)
     cs_slot decided;     // as known to the follower; the leader resends its own if higher
 };
 
-// READ's `slot` is 0, or confirms the ballot (R7). Release 0.9.0 does so with 1.
-enum {
-    PAXOS_READ_CONFIRMS_VOTES = 2
-}; // ... and its sender takes a vote as the reply (R9)
+// READ's `slot` is 0, or this: it confirms the ballot (R7), and a vote may be its reply (R9).
+enum { PAXOS_READ_CONFIRMS_VOTES = 2 };
 
 struct paxos_read {   // READ and READ_REPLY
     uint64_t boot;    // of the requester
@@ -309,16 +306,12 @@ struct paxos_fetch {
     uint32_t unused;
 };
 
-// A node's first heartbeat round number identifies its release. Release ab99a58 counts from 1. It
-// cannot read an OFFER, so none is sent to it (S6).
-#define PAXOS_ROUND_OFFERS ((uint64_t)1 << 40)
-// A release that supports this cluster level counts from here (K3).
-#define PAXOS_ROUND_OF_LEVEL(level) (((uint64_t)(level) + 1) * PAXOS_ROUND_OFFERS)
-// It adds this for each of those levels that cluster/max-level withholds, up to 15.
-#define PAXOS_ROUND_HELD ((uint64_t)1 << 36)
+// A node counts its heartbeat rounds from the highest cluster level that it supports (K3).
+#define PAXOS_ROUNDS_PER_LEVEL      ((uint64_t)1 << 40)
+#define PAXOS_ROUND_OF_LEVEL(level) (((uint64_t)(level) + 1) * PAXOS_ROUNDS_PER_LEVEL)
 
 // A heartbeat with this bit is a marker (A11): it starts no round, and the other bits are its send
-// time. All releases echo the number in their reply.
+// time. The reply echoes the number.
 #define PAXOS_ROUND_MARKER ((uint64_t)1 << 62)
 // A marker on the connection of the heartbeats, which announces a large message (E9).
 #define PAXOS_ROUND_NOTICE ((uint64_t)7 << 60)

@@ -44,7 +44,6 @@ static const char NODE_SHOWN[] = "cluster/node/NAME";
 static const struct schema_key KEYS[] = {
     {"cluster/name", TEXT(cluster_name), "consens"},
     {"cluster/realm", TEXT(realm), ""},
-    {"cluster/max-level", COUNT(level_max, 1, 255), ""},
     {"cluster/secret", TEXT(secret), ""},
     {"cluster/insecure", FLAG(is_insecure), "0"},
     {"cluster/node/*/http", OF_NODE(http, ADDRESS), "127.0.0.1:3000"},
@@ -387,8 +386,10 @@ static bool
 apply_item(const struct place *place, struct settings *settings, struct error *out_error)
 {
     const struct zpl_item *item = place->item;
-    if (strcmp(place->pattern, "cluster/node/*/events") == 0) {
-        return true; // accepted for files of earlier releases; has no effect
+    if (strcmp(place->pattern, "cluster/max-level") == 0) {
+        return item->value[0] == '\0' ||
+               error_set(out_error, "%s:%u: cluster/max-level" SCHEMA_MAX_LEVEL_REFUSAL,
+                         place->file, item->line);
     }
     if (is_section(place->pattern)) {
         return apply_section(place, settings, out_error);

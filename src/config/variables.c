@@ -13,7 +13,7 @@ static const char PREFIX[] = "CONSENS_";
 static const char *const OTHERS[] = {
     "CONFIG", "NODE", "NODES",  "ADOPT",     "REPLICA", "TRACE",    "ENDPOINTS",
     "TOKEN",  "CA",   "FENCES", "DISCOVERY", "FENCE",   "REVISION", "SINCE",
-    "REASON", "KEY",  "USER",   "PASSWORD",  "BACKUP"};
+    "REASON", "KEY",  "USER",   "PASSWORD",  "BACKUP",  "MAX_LEVEL"};
 enum { OTHER_COUNT = sizeof OTHERS / sizeof OTHERS[0] };
 
 static bool ends(const char *text, const char *end)
@@ -108,6 +108,14 @@ static bool take_switch(const struct settings_source *source,
     return true;
 }
 
+static bool check_max_level(const struct settings_source *source, struct error *out_error)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *given = environment_find(source->variables, "CONSENS_MAX_LEVEL", text);
+    return given == NULL || given[0] == '\0' ||
+           error_set(out_error, "CONSENS_MAX_LEVEL" SCHEMA_MAX_LEVEL_REFUSAL);
+}
+
 bool variables_apply(const struct settings_source *source,
                      struct settings *settings,
                      struct error *out_error)
@@ -127,7 +135,8 @@ bool variables_apply(const struct settings_source *source,
         }
     }
     return source->is_client ||
-           (take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&
+           (check_max_level(source, out_error) &&
+            take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&
             take_switch(source, "CONSENS_REPLICA", &settings->is_replica, out_error));
 }
 
@@ -272,7 +281,6 @@ bool variables_check_filled(const struct settings_source *source,
         {source->secret == NULL && settings->secret[0] == '\0' && !settings->is_insecure,
          "CONSENS_SECRET", "do without encryption and authentication"},
         {settings->realm[0] == '\0', "CONSENS_REALM", "do without a realm"},
-        {settings->level_max == 0, "CONSENS_MAX_LEVEL", "let the cluster level rise"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].takes_default &&

@@ -272,9 +272,7 @@ check_duplicates(const struct zpl *zpl, const char *file, struct error *out_erro
             later->depth <= 1 && i + 1 < zpl->item_count && later[1].parent == i;
         for (uint32_t j = 0; j < i && !may_repeat; j++) {
             const struct zpl_item *earlier = &zpl->items[j];
-            bool overrides =
-                earlier->parent != later->parent && strcmp(later->name, "retention") == 0;
-            if (have_same_path(zpl, j, i) && !overrides) {
+            if (have_same_path(zpl, j, i)) {
                 return error_set(out_error,
                                  "%s:%u: \"%s\" is given twice; the first is on line %u",
                                  file, later->line, later->name, earlier->line);

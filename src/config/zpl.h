@@ -9,7 +9,6 @@
  * A line is `name` or `name = value`, with or without quotes, indented by four spaces per level.
  * `#` begins a comment. lines.h lists the accepted encodings. A section of the first two levels may
  * be opened again with further keys, because scripts append to the file of `consens init`.
- * It may then set `retention` again, which older files of init have; the last value holds.
  *
  * Thread: any. A list belongs to its caller.
  */

@@ -422,6 +422,5 @@ void changes_receive(struct paxos_core *core, const struct paxos_message *messag
             core_send_now(core, PAXOS_CHANGE_REPLY, message->from);
         out->ballot = message->ballot;
         out->change = change;
-        out->change.trouble = member_health_word_for(core, message->from, change.trouble);
     }
 }

@@ -299,7 +299,7 @@ static void note_own_lead(struct paxos_core *core)
 
 static bool has_had_round(const struct election *election)
 {
-    return election->round % PAXOS_ROUND_HELD != 0;
+    return election->round % PAXOS_ROUNDS_PER_LEVEL != 0;
 }
 
 /* A quiet period begins with a long round, and outlasts a few slots while all nodes are happy. */
@@ -457,7 +457,7 @@ void election_receive_heartbeat(struct paxos_core *core,
     reply->block = core->disk.block;
     reply->abstains = members_abstains(core);
     reply->gated = core->role < PAXOS_FOLLOWER || reply->abstains;
-    reply->trouble = member_health_report(core, message->from);
+    reply->trouble = member_health_own_trouble(core);
     reply->happy = election->is_happy && !reply->gated;
     reply->disk_us = sync_times_present_us(&core->disk);
     // This node is unfit to succeed a leader (E6).

@@ -32,7 +32,7 @@ static inline bool id_is_none(struct paxos_id id)
 }
 
 // An empty directory with server/restore shows this in place of a cluster id (C11). It has the mark
-// of an origin (replica/origin.h), so earlier releases wait for it.
+// of an origin (replica/origin.h).
 #define PAXOS_ORIGIN_AWAITED ((struct paxos_id){.low = (uint64_t)0x6f726967 << 32})
 
 static inline bool id_is_awaited(struct paxos_id id)
@@ -47,9 +47,8 @@ struct paxos_member {
     bool is_known;      // the fields below are set; for peers, from the last heartbeat
     bool is_gated;      // it does not vote: it is recovering, or it abstains
     bool abstains;      // it has lost slots (P5) or is a learner (M1)
-    bool has_snapshots; // its release supports snapshots (S6)
     uint32_t level;     // the highest that its release supports (K3); 0 until it is heard
-    uint32_t level_max; // the same, or less with cluster/max-level
+    uint32_t level_max; // the same
     bool is_answering;  // it replied to a heartbeat within the stall time
     uint32_t round_trip_ms; // of heartbeats (E9)
     cs_slot durable;        // length of its log on disk

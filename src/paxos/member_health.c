@@ -23,7 +23,7 @@ static_assert(PROBE_KEPT_MS > 2 * TIMERS_ROUND_MAX_MS,
 
 /* ---- this node ---- */
 
-static uint32_t find_own_trouble(const struct paxos_core *core)
+uint32_t member_health_own_trouble(const struct paxos_core *core)
 {
     if (core->election.is_resigning) {
         return PAXOS_TROUBLE_STOPPING;
@@ -36,22 +36,6 @@ static uint32_t find_own_trouble(const struct paxos_core *core)
            : core->is_behind           ? PAXOS_TROUBLE_REPAIRING
            : core->is_too_small        ? PAXOS_TROUBLE_SMALL
                                        : PAXOS_TROUBLE_NONE;
-}
-
-static bool knows_troubles(const struct paxos_core *core, uint32_t seat)
-{
-    return core->peers[seat].asked_round >= PAXOS_ROUND_OF_LEVEL(LEVEL_TROUBLES);
-}
-
-uint32_t
-member_health_word_for(const struct paxos_core *core, uint32_t seat, uint32_t trouble)
-{
-    return knows_troubles(core, seat) ? trouble : PAXOS_TROUBLE_NONE;
-}
-
-uint32_t member_health_report(const struct paxos_core *core, uint32_t seat)
-{
-    return member_health_word_for(core, seat, find_own_trouble(core));
 }
 
 /* ---- the members' logs ---- */
@@ -134,16 +118,10 @@ static bool is_lagging(const struct paxos_core *core, uint32_t seat)
 
 /* ---- troubles ---- */
 
-/* An earlier release says only that it would not succeed a leader (E6). */
 static uint32_t find_reported(const struct paxos_core *core, uint32_t seat)
 {
-    const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
-    if (seat == core->settings.seat) {
-        return find_own_trouble(core);
-    }
-    return reply->disk_us == UINT32_MAX && !knows_troubles(core, seat)
-               ? PAXOS_TROUBLE_UNNAMED
-               : reply->trouble;
+    return seat == core->settings.seat ? member_health_own_trouble(core)
+                                       : core->peers[seat].reply.trouble;
 }
 
 uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat)

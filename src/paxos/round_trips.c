@@ -7,10 +7,9 @@
  * flight (A11). Safety depends on neither.
  */
 
-// A marker with this bit, and its reply, do not queue behind entries. Releases 0.8.0 and 0.9.0 send
-// such markers to test a link's MTU, and take a late or lost reply for a wrong one.
+// A marker with this bit, and its reply, do not queue behind entries.
 #define ROUND_URGENT (PAXOS_ROUND_MARKER >> 1)
-// Those releases read the lowest two bits, so the slot in a notice is above them.
+// The position of the slot in a notice. The bits below it are 0.
 enum { NOTICE_SHIFT = 2 };
 
 enum { SERIES_SAMPLES = 256 }; // a route can become longer while its connection lasts

@@ -45,9 +45,6 @@ enum paxos_log_fate paxos_fate_of_log(const struct paxos_recovered *log,
 
 void offer_send(struct paxos_core *core, const struct paxos_message *fetch)
 {
-    if (core->peers[fetch->from].asked_round < PAXOS_ROUND_OFFERS) {
-        return; // an earlier release; an empty ENTRIES would report the slots as lost
-    }
     struct paxos_message *out = core_send_now(core, PAXOS_OFFER, fetch->from);
     out->ballot = fetch->ballot;
     out->offer.slot = core->log.cut;

@@ -137,8 +137,7 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
     cs_slot newest = leads ? core->log.decided : election->told_decided;
     cs_slot held = held_by(core, seat);
     uint64_t round = is_self ? election->round : peer->asked_round;
-    uint64_t release = round / PAXOS_ROUND_OFFERS;
-    uint64_t withheld = round % PAXOS_ROUND_OFFERS / PAXOS_ROUND_HELD;
+    uint64_t levels = round / PAXOS_ROUNDS_PER_LEVEL;
     struct paxos_member member = {
         .heard_ms = is_self ? core->now_ms : peer->heard_ms,
         .boot = is_self ? core->settings.boot : peer->seen.boot,
@@ -146,9 +145,8 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
         .is_known = is_self || peer->reply.round != 0,
         .is_gated = peer->reply.gated != 0,
         .abstains = peer->reply.abstains != 0,
-        .has_snapshots = release > 0,
-        .level = release > 0 ? (uint32_t)release - 1 : 0,
-        .level_max = release > withheld ? (uint32_t)(release - withheld) - 1 : 0,
+        .level = levels > 0 ? (uint32_t)levels - 1 : 0,
+        .level_max = levels > 0 ? (uint32_t)levels - 1 : 0,
         .round_trip_ms = peer->link.round_trip_ms,
         .is_answering = core->now_ms < peer->link.answers_until_ms,
         .durable = peer->reply.durable,

@@ -17,8 +17,9 @@
 #include <zmq.h>
 
 enum {
-    RETRY_MS = 2000, // between lookups
-    FITS_MS = 2000,  // a node that misses this one replies several times a second
+    RETRY_MS = 2000,   // between lookups
+    FITS_MS = 2000,    // a node that misses this one replies several times a second
+    TOO_OLD_MS = 5000, // outlasts a reconnection, and the turn of another address
     NAME_BYTES = PEERS_NAME_BYTES,
     RESPONSE_BYTES = NAME_BYTES + sizeof PEER_SECURE_SUFFIX,
     DRAIN_MAX = 1024, // responses of one dealer at a time
@@ -42,17 +43,17 @@ struct peer {
         [DEALER_ENDPOINT_BYTES]; // the argument of the last zmq_connect(); "": none
     bool is_up;                  // the expected node has responded and is connected
     bool is_up_logged;
-    bool is_missed;         // see peer_note_missed()
-    bool is_stranger;       // another node has responded on this connection
-    bool has_connected;     // by TCP, since the last peer_reconnect()
-    uint64_t fits_until_ms; // the node there has shown the right cluster and realm
-    bool is_looped;         // a dealer is connected to itself
-    bool is_state_logged;   // a node has responded, or its silence was logged
-    bool is_secure;         // see peer_is_secure()
-    bool reads_attachments; // valid while is_up
-    uint64_t retry_at_ms;   // while it is not heard
-    uint64_t now_ms;        // of the last peer_reconnect()
-    struct cs_buffer reply; // not taken yet
+    bool is_missed;            // see peer_note_missed()
+    bool is_stranger;          // another node has responded on this connection
+    bool has_connected;        // by TCP, since the last peer_reconnect()
+    uint64_t fits_until_ms;    // the node there has shown the right cluster and realm
+    bool is_looped;            // a dealer is connected to itself
+    bool is_state_logged;      // a node has responded, or its silence was logged
+    bool is_secure;            // see peer_is_secure()
+    uint64_t too_old_until_ms; // 0: its release is not known to be too old
+    uint64_t retry_at_ms;      // while it is not heard
+    uint64_t now_ms;           // of the last peer_reconnect()
+    struct cs_buffer reply;    // not taken yet
     struct dialing dialing;
     uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
     uint64_t tried_ms;   // of the last dial, monitor event or maybe_redial()
@@ -102,7 +103,7 @@ static void hang_up(struct peer *peer)
         (void)zmq_disconnect(peer->urgent, peer->dialled);
     }
     peer->dialled[0] = '\0';
-    peer->reads_attachments = peer->attempt.is_open = false;
+    peer->attempt.is_open = false;
 }
 
 /* Connects to the address, replacing any earlier one. */
@@ -205,10 +206,16 @@ const struct address *peer_address(const struct peer *peer)
     return peer->address.port == 0 ? NULL : &peer->address;
 }
 
+bool peer_is_too_old(const struct peer *peer)
+{
+    return peer->now_ms < peer->too_old_until_ms;
+}
+
 /* Behind NAT a hint may lead to anybody, who gets nothing but the name query. */
 static bool may_send(const struct peer *peer)
 {
-    return peer->is_up || !address_choice_is_guess(&peer->choice);
+    return !peer_is_too_old(peer) &&
+           (peer->is_up || !address_choice_is_guess(&peer->choice));
 }
 
 static bool peer_send(struct peer *peer, struct cs_view frame)
@@ -228,17 +235,12 @@ bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
     return is_sent;
 }
 
-bool peer_reads_attachments(const struct peer *peer)
-{
-    return peer->is_up && peer->reads_attachments;
-}
-
 /* The queue's limit counts whole messages, so libzmq sends both parts or neither. */
 bool peer_send_attached(struct peer *peer,
                         struct cs_view frame,
                         struct shared *attachment)
 {
-    return peer_reads_attachments(peer) &&
+    return may_send(peer) &&
            zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT | ZMQ_SNDMORE) >=
                0 &&
            dealer_send_shared(peer->dealer, attachment);
@@ -322,8 +324,10 @@ void peer_hint(struct peer *peer, struct in6_addr ip)
     address_choice_hint(&peer->choice, ip, peer->now_ms);
 }
 
-static void take_name(struct peer *peer, const char *response, int bytes)
+static void take_name(struct peer *peer, zmq_msg_t *message)
 {
+    const char *response = zmq_msg_data(message);
+    int bytes = (int)zmq_msg_size(message);
     char name[NAME_BYTES];
     int suffix_bytes = measure_suffix(response, bytes);
     read_name(response, bytes - suffix_bytes, name);
@@ -336,6 +340,8 @@ static void take_name(struct peer *peer, const char *response, int bytes)
     if (is_expected && !peer->is_up && is_usable) {
         peer->is_up = true;
         peer->is_secure = suffix_bytes > 0;
+        bool is_too_old = zmq_msg_gets(message, PEER_ATTACHMENTS_PROPERTY) == NULL;
+        peer->too_old_until_ms = is_too_old ? peer->now_ms + TOO_OLD_MS : 0;
         peer->is_stranger = false;
         dialing_succeed(&peer->dialing);
         if (!address_choice_had_stranger(&peer->choice)) {
@@ -363,9 +369,7 @@ static void drain_dealer(struct peer *peer, void *dealer)
             peer->reply.bytes = 0;
             buffer_append(&peer->reply, response + 1, (size_t)bytes - 1);
         } else if (dealer == peer->dealer) {
-            peer->reads_attachments =
-                zmq_msg_gets(&message, PEER_ATTACHMENTS_PROPERTY) != NULL;
-            take_name(peer, response, bytes);
+            take_name(peer, &message);
         } else {
             peer->is_looped = true; // no node sends its name on this connection
         }
@@ -476,6 +480,8 @@ bool peer_receive_lost(struct peer *peer)
             failure = peer->attempt.failure;
         } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             is_refused = false;
+            // The response shows whether the peer is too old, before an election can involve it.
+            (void)zmq_send(peer->dealer, "", 0, ZMQ_DONTWAIT);
             if (!dialing_is_tentative(&peer->dialing)) {
                 dialing_succeed(&peer->dialing);
             }
@@ -580,6 +586,9 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     if (peer->now_ms == 0) { // peer_open() has no clock
         peer->tried_ms = now_ms;
         peer->attempt.connected_ms = now_ms;
+    }
+    if (peer->is_up && peer_is_too_old(peer)) {
+        peer->too_old_until_ms = now_ms + TOO_OLD_MS;
     }
     peer->now_ms = now_ms;
     take_responses(peer);

@@ -22,7 +22,7 @@
 // Follows the name in the response of a node that accepts only CURVE.
 #define PEER_SECURE_SUFFIX " secure"
 
-// A port that reads attachments has this property in its handshake. Releases up to 0.7.0 drop them.
+// Every port has this property in its handshake. A peer without it is too old: 0.7.0 or earlier.
 #define PEER_ATTACHMENTS_PROPERTY "X-Attachments"
 
 // From this size on libzmq gets a reference to a frame or a payload, instead of a copy. A port
@@ -61,8 +61,6 @@ void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS]
  * memory of a large frame, and leaves its buffer zeroed.
  */
 bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
-/* Known anew for each connection, because the peer may have restarted with another release. */
-bool peer_reads_attachments(const struct peer *peer);
 /* Sends both as one message, and retains the attachment until it has left. False: as above. */
 bool peer_send_attached(struct peer *peer,
                         struct cs_view frame,
@@ -90,6 +88,8 @@ void peer_hint(struct peer *peer, struct in6_addr ip);
 /* Call it when the keys have changed. Closes the connections if their line is gone. */
 void peer_follow_keys(struct peer *peer);
 
+/* True while the peer's release is too old, and a little longer. It is sent no frames meanwhile. */
+bool peer_is_too_old(const struct peer *peer);
 /* True if the peer's last response said that it accepts only CURVE. */
 bool peer_is_secure(const struct peer *peer);
 /* Appends why the peer refuses this node's handshakes, and what to do. False: it does not. */

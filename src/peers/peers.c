@@ -282,13 +282,6 @@ void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *fra
     count(peers, seat, bytes, is_sent);
 }
 
-bool peers_should_attach(const struct peers *peers, uint32_t seat, size_t payload_bytes)
-{
-    CHECK(seat < PEERS_SEATS_MAX);
-    return payload_bytes >= PEER_LARGE_FRAME_BYTES && peers->others[seat] != NULL &&
-           peer_reads_attachments(peers->others[seat]);
-}
-
 void peers_send_attached(struct peers *peers,
                          uint32_t seat,
                          struct cs_view frame,
@@ -369,6 +362,16 @@ void peers_note_missed(struct peers *peers, uint32_t seats)
 uint32_t peers_roaming(const struct peers *peers)
 {
     return peers->roaming;
+}
+
+uint32_t peers_too_old(const struct peers *peers)
+{
+    uint32_t mask = 0;
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+        const struct peer *peer = peers->others[seat];
+        mask |= (uint32_t)(peer != NULL && peer_is_too_old(peer)) << seat;
+    }
+    return mask;
 }
 
 void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip)

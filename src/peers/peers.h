@@ -68,9 +68,7 @@ int peers_descriptor(const struct peers *peers);
  * copying it, and leaves its buffer zeroed.
  */
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
-/* True if the peer reads attachments, and a payload of this size costs more to copy. */
-bool peers_should_attach(const struct peers *peers, uint32_t seat, size_t payload_bytes);
-/* Sends a small frame and its attachment, which is retained instead of copied. */
+/* Sends a small frame and an attachment of at least PEER_LARGE_FRAME_BYTES, which it retains. */
 void peers_send_attached(struct peers *peers,
                          uint32_t seat,
                          struct cs_view frame,
@@ -117,6 +115,8 @@ void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip);
 /* The same for the address from which the frame of the last peers_receive() came. */
 void peers_hint_caller(struct peers *peers, uint32_t seat);
 
+/* The mask of the seats whose handshake shows a release that is too old. They get no frames. */
+uint32_t peers_too_old(const struct peers *peers);
 /* Appends why a peer refuses this node's handshakes, and what to do. False: none does. */
 bool peers_explain(const struct peers *peers, struct error *out);
 

@@ -164,6 +164,11 @@ struct replica_storage replica_storage_of(const struct replica *replica)
     };
 }
 
+uint32_t replica_too_old(const struct replica *replica)
+{
+    return replica->members.too_old;
+}
+
 const char *replica_other_release(const struct replica *replica)
 {
     bool is_now = replica->other_release != WIRE_OK &&

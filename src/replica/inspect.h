@@ -228,6 +228,8 @@ struct wal_base replica_next_base(const struct replica *replica, uint64_t *out_r
 
 /* ---- faults ---- */
 
+/* The mask of the peers that count as down because their release is too old. */
+uint32_t replica_too_old(const struct replica *replica);
 /* Why a frame of another release was recently refused, or NULL. Its sender is unknown. */
 const char *replica_other_release(const struct replica *replica);
 /* The seats whose state differed from this node's at the last comparison (S8). */

@@ -39,6 +39,11 @@ void replica_note_roaming(struct replica *replica, uint32_t seats)
     replica->members.roaming = seats;
 }
 
+void replica_note_too_old(struct replica *replica, uint32_t seats)
+{
+    replica->members.too_old = seats;
+}
+
 /* ---- callers ---- */
 
 /* True if the member has been heard since it last responded, so only the way to it is broken. */

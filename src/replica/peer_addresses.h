@@ -31,6 +31,8 @@ struct frame_sender replica_last_sender(const struct replica *replica);
 uint32_t replica_missed_peers(const struct replica *replica);
 /* The mask of those for which the transport tries other addresses, where a clone may be. */
 void replica_note_roaming(struct replica *replica, uint32_t seats);
+/* The mask of those whose release is too old. The replica drops their frames. */
+void replica_note_too_old(struct replica *replica, uint32_t seats);
 
 /*
  * The node behind this node's --join=URL lists the member `name` at this peer address, and

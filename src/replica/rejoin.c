@@ -72,7 +72,7 @@ bool rejoin_carries_mark(const struct paxos_message *message)
 
 /*
  * Says in an outgoing reply whether this cluster has been serving, so that a member that restarts
- * learns it. Earlier releases ignore the ballot of these replies.
+ * learns it.
  */
 void rejoin_mark(const struct rejoin *rejoin,
                  struct paxos_message *message,

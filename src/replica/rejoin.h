@@ -35,7 +35,7 @@ bool rejoin_admits(struct rejoin *rejoin,
 
 /* True for a reply to a Hello or a heartbeat. */
 bool rejoin_carries_mark(const struct paxos_message *message);
-/* Marks such an outgoing reply, in a field that earlier releases ignore. */
+/* Marks such an outgoing reply. */
 void rejoin_mark(const struct rejoin *rejoin,
                  struct paxos_message *message,
                  uint64_t now_ms);

@@ -22,8 +22,7 @@ static bool needs_result(const struct replica *replica,
         !mask_has(replica->view.members, origin->seat)) {
         return false;
     }
-    struct paxos_member member = paxos_member_of(replica->core, origin->seat);
-    return member.level >= LEVEL_RENEWED && member.boot == origin->boot &&
+    return paxos_member_of(replica->core, origin->seat).boot == origin->boot &&
            !paxos_will_apply(replica->core, origin->seat, replica->applied + 1);
 }
 
@@ -57,20 +56,13 @@ void renewal_results_maybe_send(struct replica *replica, const struct slot_run *
     buffer_fini(&result);
 }
 
-/* A peer of an earlier release may not know the frame that carries notes. */
-bool replica_can_send_note(const struct replica *replica, uint32_t seat)
-{
-    return replica->halt == PAXOS_HALT_NONE && mask_has(replica->view.peers, seat) &&
-           paxos_member_of(replica->core, seat).level >= LEVEL_RENEWED;
-}
-
 /*
  * Sends a message from this node's service to a peer's, such as a health report or a query of
  * `consens top`. It bypasses the log, so it needs no quorum, and may be lost. False: not sent.
  */
 bool replica_send_note(struct replica *replica, const struct peer_note *note)
 {
-    if (!replica_can_send_note(replica, note->seat)) {
+    if (replica->halt != PAXOS_HALT_NONE || !mask_has(replica->view.peers, note->seat)) {
         return false;
     }
     const struct wire_renewed frame = {

@@ -36,8 +36,8 @@ struct replica_callbacks {
     uint64_t (*clock_us)(void);
     // The frame may be lost. The callee may take its memory and leave the buffer zeroed.
     void (*send_peer)(void *context, uint32_t seat, struct cs_buffer *frame);
-    // True if a payload of this size should go to the peer as an attachment. Optional.
-    bool (*should_attach)(void *context, uint32_t seat, size_t payload_bytes);
+    // True if a payload of this size should be sent as an attachment. Optional.
+    bool (*should_attach)(size_t payload_bytes);
     // Like send_peer, for a frame of wire_pack_head(). The callee may retain the attachment.
     void (*send_attached)(void *context,
                           uint32_t seat,
@@ -209,8 +209,7 @@ bool replica_flush_slots(struct replica *replica, uint64_t now_ms);
 void replica_ask_barrier(struct replica *replica);
 /* Proposes or forwards the submitted writes. Without a quorum it refuses them. */
 void replica_flush_writes(struct replica *replica);
-/* False: the peer is too old for the frame. Release 0.6.0 takes a note, but ignores it. */
-bool replica_can_send_note(const struct replica *replica, uint32_t seat);
+/* False: this node has halted, or the note's member is no peer. */
 bool replica_send_note(struct replica *replica, const struct peer_note *note);
 /* Transfers leadership, or asks the leader to. The request may be lost. */
 void replica_hand_over(struct replica *replica, uint32_t seat);

@@ -128,9 +128,7 @@ static void send_to_all(struct replica *replica, struct wire_report *report)
     uint32_t others = others_mask(replica);
     replica->reports.reported_mask = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        // An earlier release would refuse the frame and warn of it.
-        if ((others >> seat & 1u) != 0 &&
-            paxos_member_of(replica->core, seat).has_snapshots) {
+        if (mask_has(others, seat)) {
             report->to = seat;
             replica->reports.reported_mask |= 1u << seat;
             wire_pack_report(&replica->output.frame, report);

@@ -13,11 +13,10 @@
 #include "replica/internal.h"
 
 enum {
-    REPEAT_MS = 500,   // until an unanswered request is repeated
-    REPEATS_MAX = 4,   // repetitions before another node is asked
-    TRIES_MAX = 1,     // the same, if the node has sent nothing yet
-    DOUBLINGS_MAX = 5, // of the timeout for a silent source
-    PAUSE_MS = 1000,   // after all nodes were asked
+    REPEAT_MS = 500, // until an unanswered request is repeated
+    REPEATS_MAX = 4, // repetitions before another node is asked
+    TRIES_MAX = 1,   // the same, if the node has sent nothing yet
+    PAUSE_MS = 1000, // after all nodes were asked
     // After a file that did not fit. Each request keeps its source from compacting for 30 s (S1).
     FULL_PAUSE_MS = 45 * 1000,
 };
@@ -82,7 +81,7 @@ static uint32_t choose_seat(const struct replica *replica)
         bool is_out = seat == replica->settings.core.seat ||
                       (receiver->asked_seats >> seat & 1u) != 0 ||
                       (replica->view.heard_mask >> seat & 1u) == 0 ||
-                      !member.is_answering || !member.has_snapshots;
+                      !member.is_answering;
         if (!is_out && (chosen == NO_SEAT || chosen == replica->view.leader_seat)) {
             chosen = seat;
         }
@@ -250,20 +249,14 @@ void receiver_forget(struct replica *replica, uint32_t seat)
     receiver_note_lost(replica, seat);
 }
 
-/*
- * Heartbeats of release 0.1.0 queue behind a part, so on a slow link such a source seems silent.
- * Each source that times out therefore doubles the timeout for the next one.
- */
 static void repeat_or_leave(struct replica *replica)
 {
     struct receiver *receiver = &replica->receiver;
     bool has_begun = receiver->slot > 0 && receiver->seat == receiver->slot_seat;
     uint32_t repeats_max = has_begun ? REPEATS_MAX : TRIES_MAX;
     if (!paxos_member_of(replica->core, receiver->seat).is_answering) {
-        uint64_t patience_ms = (uint64_t)REPEAT_MS * (repeats_max + 1)
-                               << receiver->doublings;
+        uint64_t patience_ms = (uint64_t)REPEAT_MS * (repeats_max + 1);
         if (replica->now_ms >= receiver->asked_ms + patience_ms) {
-            receiver->doublings += receiver->doublings < DOUBLINGS_MAX;
             ask_next(replica);
         }
     } else if (output_is_overdue(replica, receiver->seat,

@@ -26,7 +26,8 @@ void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank)
 /* A rank expires, so that a founder that has stopped no longer counts as heard. */
 void takeover_order_receive(struct replica *replica, const struct wire_rank *rank)
 {
-    if (rank->to == replica->settings.core.seat) {
+    if (rank->to == replica->settings.core.seat &&
+        !mask_has(replica->members.too_old, rank->from)) {
         replica->takeover.heard[rank->from] = *rank;
         replica->takeover.until_ms[rank->from] = replica->now_ms + HEARD_MS;
     }

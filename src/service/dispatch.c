@@ -23,6 +23,7 @@ static void describe(const struct service *service, struct security_stats *out)
                             &out->warnings[NODE_STATS_WARNING_HISTORY]);
     }
     out->usage = &service->responder.usage;
+    out->too_old_peers = peer_reports_find_too_old(&service->peer_reports);
     out->cut_peers = peer_reports_find_cut(
         &service->peer_reports, replica_settings_of(service->replica)->core.seat);
 }

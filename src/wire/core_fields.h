@@ -15,7 +15,7 @@ struct fields core_fields_of_type(uint32_t type);
 /* The fields that follow those of the type if core_fields_has_change(). */
 struct fields core_fields_of_change(uint32_t type);
 /*
- * True if the message has what earlier releases cannot express: a trouble (Z12), a ticket
+ * True if the message needs the kind WIRE_CORE_CHANGED. It has a trouble (Z12), a ticket
  * (Z15), or a changed Config (Z1) outside a ROSTER.
  */
 bool core_fields_has_change(const struct paxos_message *message);

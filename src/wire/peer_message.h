@@ -46,7 +46,7 @@ enum wire_kind {
     WIRE_CORE = 1,
     WIRE_FORWARD,
     WIRE_REFUSED,
-    WIRE_SNAPSHOT_ASK, // unknown to earlier releases, as are the following kinds
+    WIRE_SNAPSHOT_ASK,
     WIRE_SNAPSHOT_PART,
     WIRE_REPORT,
     WIRE_CORE_CHANGED, // a CORE whose Config has a generation above 0; it unpacks as CORE
@@ -86,7 +86,7 @@ struct wire_refused {
 
 /*
  * A renewal that the leader has applied, for the node that forwarded it (T6). With boot 0 it is a
- * note between services, which earlier releases ignore: a question with branch 0, else an answer.
+ * note between services: a question with branch 0, else an answer.
  */
 struct wire_renewed {
     uint32_t from;
@@ -119,10 +119,10 @@ struct wire_snapshot_part {
     struct cs_view data; // at most WIRE_SNAPSHOT_BYTES_MAX
 };
 
-// Added to the limit of a disk that other files have filled (S9). Up to 0.9.0 it means no limit.
+// Added to the limit of a disk that other files have filled (S9).
 #define WIRE_LIMIT_CONFINED ((uint64_t)1 << 62)
 
-// As a report's slot: the sender writes a snapshot (S13). No log reaches it, so 0.9.0 ignores it.
+// As a report's slot: the sender writes a snapshot (S13). No log reaches it.
 #define WIRE_SLOT_SAVING (((cs_slot)1 << 60) - 1)
 
 /* A node's report on its state (S8, S9). */

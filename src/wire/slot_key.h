@@ -6,7 +6,7 @@
  * A key is a slot key iff it has this length and this mark. A call slot is a place in a client's
  * table of calls, not in the log. It has one call at a time, with increasing numbers. So a key
  * implies that all earlier calls there have ended, and the nodes store one response for each call
- * slot (X6). Earlier releases treat it as an ordinary key.
+ * slot (X6).
  *
  * Thread: any.
  */

@@ -17,7 +17,6 @@ void spec_snapshots_receive(struct monitor *monitor)
 {
     struct model_snapshots *snapshots = &monitor->snapshots;
     const struct paxos_event *event = monitor->step->event;
-    const struct paxos_message *message = monitor->message;
     if (event->type == PAXOS_EVENT_CUT) {
         snapshots->cut = event->cut;
         snapshots->cut_chain = event->cut_chain;
@@ -25,12 +24,6 @@ void spec_snapshots_receive(struct monitor *monitor)
         snapshots->is_behind = event->is_behind;
     } else if (event->type == PAXOS_EVENT_PULL_FAILED) {
         snapshots->pull = (struct paxos_pull){0};
-    } else if (message != NULL && message->type == PAXOS_HEARTBEAT) {
-        uint32_t seat = 1u << message->from;
-        snapshots->readers &= ~seat;
-        if (message->heartbeat.round >= PAXOS_ROUND_OFFERS) {
-            snapshots->readers |= seat;
-        }
     }
 }
 
@@ -72,8 +65,6 @@ void spec_snapshots_judge_offer(struct monitor *monitor, const struct sent *sent
                chain_equal(message->offer.chain, snapshots->cut_chain),
            "offers a snapshot of slot %llu, its log begins after %llu, or another chain",
            ull(message->offer.slot), ull(snapshots->cut));
-    EXPECT(monitor, RULE_S6, (snapshots->readers >> message->to & 1) != 0,
-           "offers a snapshot to n%u, which cannot read that", message->to);
 }
 
 void spec_snapshots_judge_serve(struct monitor *monitor, cs_slot first)

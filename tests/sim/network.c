@@ -94,10 +94,9 @@ void network_release(struct network *network, uint32_t frame_index)
 }
 
 /* Half of all payloads are attachments, as the large ones are in a server. */
-bool network_should_attach(void *context, uint32_t to, size_t payload_bytes)
+bool network_should_attach(size_t payload_bytes)
 {
-    (void)context;
-    return (to + payload_bytes) % 2 == 0;
+    return payload_bytes % 2 == 0;
 }
 
 /* Undoes the joining of network_send_attached(). NULL: the frame stays whole. */
@@ -106,7 +105,7 @@ static struct shared *detach(struct cs_buffer *frame)
     static struct wire_frame contents;
     if (wire_unpack(view_of_buffer(frame), &contents) != WIRE_OK ||
         contents.kind != WIRE_CORE || contents.core.entry_count != 1 ||
-        !network_should_attach(NULL, contents.core.to, contents.payloads[0].bytes)) {
+        !network_should_attach(contents.payloads[0].bytes)) {
         return NULL;
     }
     struct shared *attachment = shared_copy(contents.payloads[0]);

@@ -423,7 +423,7 @@ const struct address_book *network_book(const struct world *world);
 void network_trace_troubles(const struct world *world);
 /* A replica's callbacks. */
 void network_send(void *context, uint32_t to, struct cs_buffer *frame);
-bool network_should_attach(void *context, uint32_t to, size_t payload_bytes);
+bool network_should_attach(size_t payload_bytes);
 void network_send_attached(void *context,
                            uint32_t to,
                            struct cs_buffer *frame,

@@ -115,7 +115,6 @@ like 'status for people' "^node: 127.0.0.1:${ports[0]}\$" "$out"
         printf '    node\n        n%d\n            http = "127.0.0.1:%d"\n' $i "${ports[$i]}"
         printf '            peer = "tcp://127.0.0.1:%d"\n' $((ports[i] + 10000))
         printf '            client = "tcp://127.0.0.1:%d"\n' $((ports[i] + 20000))
-        printf '            events = "tcp://127.0.0.1:%d"\n' $((ports[i] + 30000))
     done
 } | awk '!(/^    node$/ && seen++)' >"$work/cluster.cfg"
 is 'the client ports of a file' v4 "$(CONSENS_ENDPOINTS=$dead "$consens" get mykey --config "$work/cluster.cfg")"

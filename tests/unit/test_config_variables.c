@@ -116,8 +116,7 @@ static void an_empty_variable_chooses_no_cluster_and_drops_no_restriction(void *
 {
     (void)state;
     static const char *const RISKY[] = {
-        "CONFIG=", "NODES=",  "NODE= ", "HTTP=",     "DATA=''",
-        "JOIN=",   "SECRET=", "REALM=", "MAX_LEVEL="};
+        "CONFIG=", "NODES=", "NODE= ", "HTTP=", "DATA=''", "JOIN=", "SECRET=", "REALM="};
     for (size_t i = 0; i < sizeof RISKY / sizeof *RISKY; i++) {
         char words[ENTRY_BYTES];
         (void)snprintf(words, sizeof words, "CONSENS_%.*s is set but empty",
@@ -333,10 +332,25 @@ static void a_command_skips_no_variable_that_may_name_its_cluster(void **state)
     assert_non_null(strstr(skipped.text, "CONSENS_ETCD"));
 }
 
+static void only_an_empty_max_level_is_accepted(void **state)
+{
+    (void)state;
+    struct error unknown = {0};
+    assert_int_equal(LOAD("MAX_LEVEL="), 0);
+    assert_false(variables_is_unknown("CONSENS_MAX_LEVEL=", &unknown));
+    assert_refused(LOAD("MAX_LEVEL=6"), "CONSENS_MAX_LEVEL is no longer supported");
+    scratch_write("level.cfg", "cluster\n    max-level = \"\"\n");
+    assert_int_equal(LOAD_WITH(SOURCE(.file = "level.cfg"), "ETCD="), 0);
+    scratch_write("level.cfg", "cluster\n    max-level = 5\n");
+    assert_refused(LOAD_WITH(SOURCE(.file = "level.cfg"), "ETCD="),
+                   "level.cfg:2: cluster/max-level is no longer supported");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_has_its_own_variable_whose_errors_name_it),
+        cmocka_unit_test(only_an_empty_max_level_is_accepted),
         cmocka_unit_test(variables_lie_between_the_file_and_the_flags),
         cmocka_unit_test(an_empty_variable_chooses_no_cluster_and_drops_no_restriction),
         cmocka_unit_test(a_path_that_would_be_misread_is_refused),

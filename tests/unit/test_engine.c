@@ -116,7 +116,7 @@ static bool try_start(struct world *world, uint32_t seat, uint32_t node_count)
     assert_int_equal(starting_look(&node->starting, &node->settings, &node->error), 0);
     node->engine =
         engine_open(&node->starting, &node->progress, &node->exit_code, &node->error);
-    if (node->engine != NULL && !engine_load(node->engine, node->context, "0.0-test",
+    if (node->engine != NULL && !engine_load(node->engine, node->context, "1.0-test",
                                              &node->exit_code, &node->error)) {
         (void)engine_close(&node->engine);
     }

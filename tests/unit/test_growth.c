@@ -220,24 +220,6 @@ static void a_filled_volume_limits_the_state_only_if_a_quorum_needs_it(void **st
     nodes_free(&nodes);
 }
 
-static void an_earlier_release_is_told_that_the_disk_is_full(void **state)
-{
-    (void)state;
-    uint32_t leader = 0;
-    uint32_t small = 0;
-    struct nodes *nodes = begin(&leader, &small);
-    uint32_t other = 3 - leader - small;
-    assert_int_equal(put(nodes, leader, "a", 299), CS_CREATED);
-    assert_int_equal(put(nodes, leader, "b", 299), CS_CREATED);
-    // Until its next heartbeat the leader takes it for one that does not know the new status.
-    nodes->node[leader].replica->core->peers[other].asked_round = 1;
-    uint64_t ticket = nodes_put(nodes, other, "c", value + 1);
-    assert_int_equal(nodes_await(nodes, ticket, 5)->reply.result.status, CS_DISK_FULL);
-    nodes_run(nodes, 200);
-    assert_int_equal(put(nodes, other, "c", 299), CS_MEMORY_FULL);
-    nodes_free(&nodes);
-}
-
 /* A put with a life time: from a follower it comes to the leader in the form of a txn. */
 static enum cs_status put_with_life(struct nodes *nodes, uint32_t seat, const char *key)
 {
@@ -285,7 +267,6 @@ int main(void)
         cmocka_unit_test(a_node_that_restarts_unnoticed_is_told_the_limits_again),
         cmocka_unit_test(the_limit_of_a_disk_outlasts_a_restart_of_its_node),
         cmocka_unit_test(a_filled_volume_limits_the_state_only_if_a_quorum_needs_it),
-        cmocka_unit_test(an_earlier_release_is_told_that_the_disk_is_full),
         cmocka_unit_test(a_txn_needs_room_for_its_values),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -93,9 +93,9 @@ static void members_show_what_this_node_knows(void **state)
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
            "\"role\":\"forming\",\"address\":\"n1\",\"durable\":0,\"decided\":0,"
            "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":7,"
-           "\"version\":\"0.0-test\",\"url\":null,\"client\":null,"
+           "\"version\":\"1.0-test\",\"url\":null,\"client\":null,"
            "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\","
-           "\"report\":{\"release\":\"0.0-test\",\"serves\":false,"
+           "\"report\":{\"release\":\"1.0-test\",\"serves\":false,"
            "\"warnings\":[],\"hears\":[\"n2\",\"n3\"],\"clock_offset_ms\":0,"
            "\"problems\":null}},"
            "{\"name\":\"n2\",\"seat\":1,"
@@ -111,7 +111,7 @@ static void members_show_what_this_node_knows(void **state)
                        "\"name\":\"n%u\",\"seat\":%u,\"role\":\"leader\","
                        "\"address\":\"n%u\",\"durable\":1,\"decided\":1,\"behind\":0,"
                        "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":7,"
-                       "\"version\":\"0.0-test\",",
+                       "\"version\":\"1.0-test\",",
                        leader + 1, leader, leader + 1, seat == leader ? "null" : "1");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);
     }

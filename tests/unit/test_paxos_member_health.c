@@ -219,23 +219,6 @@ static void a_log_that_grows_too_slowly_lags(void **state)
     nodes_free(&nodes);
 }
 
-static void an_earlier_release_is_told_no_trouble_and_names_none(void **state)
-{
-    (void)state;
-    start(3);
-    fill_disk();
-    nodes_run(nodes, IDLE_ROUND_MS);
-    struct paxos_core *leader = replica_at(0)->core;
-    struct paxos_core *full = replica_at(2)->core;
-    assert_int_equal(member_health_report(full, 0), PAXOS_TROUBLE_FULL);
-    full->peers[0].asked_round = leader->peers[2].asked_round =
-        PAXOS_ROUND_OF_LEVEL(LEVEL_TROUBLES) - 1;
-    assert_int_equal(member_health_report(full, 0), PAXOS_TROUBLE_NONE);
-    assert_int_equal(paxos_trouble_of(leader, 2), PAXOS_TROUBLE_UNNAMED);
-    assert_int_equal(paxos_count_tolerated(leader, 7, 7), 0);
-    nodes_free(&nodes);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -246,7 +229,6 @@ int main(void)
         cmocka_unit_test(a_full_voter_stays_while_only_it_completes_the_quorum),
         cmocka_unit_test(an_unfit_voter_does_not_become_the_leader),
         cmocka_unit_test(a_log_that_grows_too_slowly_lags),
-        cmocka_unit_test(an_earlier_release_is_told_no_trouble_and_names_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -170,14 +170,6 @@ static void a_longer_log_with_lost_slots_stays_and_abstains(void **state)
 
 /* ---- offers ---- */
 
-/* Seat 2 shows which release it is: earlier ones counted rounds from 1. */
-static void hear_heartbeat(struct paxos_rig *rig, uint64_t round)
-{
-    struct paxos_message message = paxos_rig_message(PAXOS_HEARTBEAT, 2, rig);
-    message.heartbeat.round = round;
-    paxos_rig_receive(rig, &message);
-}
-
 static struct paxos_message fetch(struct paxos_rig *rig, cs_slot first, uint32_t repairs)
 {
     struct paxos_message message = paxos_rig_message(PAXOS_FETCH, 2, rig);
@@ -192,7 +184,6 @@ static void slots_that_are_cut_off_are_answered_with_an_offer(void **state)
     (void)state;
     struct paxos_rig rig;
     start_behind(&rig, 20);
-    hear_heartbeat(&rig, PAXOS_ROUND_OFFERS + 3);
     for (uint32_t repairs = 0; repairs < 2; repairs++) {
         struct paxos_message message = fetch(&rig, 20, repairs);
         paxos_rig_receive(&rig, &message);
@@ -210,20 +201,6 @@ static void slots_that_are_cut_off_are_answered_with_an_offer(void **state)
     paxos_rig_fini(&rig);
 }
 
-/* It could not read an offer. "Nothing" would tell it that the slots are lost. */
-static void an_earlier_release_gets_no_answer(void **state)
-{
-    (void)state;
-    struct paxos_rig rig;
-    start_behind(&rig, 20);
-    struct paxos_message message = fetch(&rig, 20, 1);
-    paxos_rig_must_ignore(&rig, &message);
-    hear_heartbeat(&rig, PAXOS_ROUND_OFFERS);
-    hear_heartbeat(&rig, 17); // it went back to an earlier release
-    paxos_rig_must_ignore(&rig, &message);
-    paxos_rig_fini(&rig);
-}
-
 static void slots_cut_off_the_disk_are_served_while_memory_has_them(void **state)
 {
     (void)state;
@@ -234,7 +211,6 @@ static void slots_cut_off_the_disk_are_served_while_memory_has_them(void **state
     struct paxos_ballot ballot = paxos_rig_ballot(1, 1);
     paxos_rig_follow(&rig, ballot, 8);
     paxos_rig_decide(&rig, ballot, 8);
-    hear_heartbeat(&rig, PAXOS_ROUND_OFFERS);
     struct paxos_event event = {.type = PAXOS_EVENT_CUT,
                                 .cut = 6,
                                 .cut_chain = paxos_rig_chain(6, 1)};
@@ -421,7 +397,6 @@ int main(void)
         cmocka_unit_test(a_log_that_differs_begins_anew_unless_it_is_decided),
         cmocka_unit_test(a_longer_log_with_lost_slots_stays_and_abstains),
         cmocka_unit_test(slots_that_are_cut_off_are_answered_with_an_offer),
-        cmocka_unit_test(an_earlier_release_gets_no_answer),
         cmocka_unit_test(slots_cut_off_the_disk_are_served_while_memory_has_them),
         cmocka_unit_test(an_offer_of_later_slots_is_pulled_until_it_fails),
         cmocka_unit_test(a_snapshot_is_needed_no_more_once_its_slots_are_decided),

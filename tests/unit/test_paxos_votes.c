@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-enum { WRITER = 1, OTHER = 2, TRIP_MS = 12, FAST_US = 300, OLD_MARK = 1 };
+enum { WRITER = 1, OTHER = 2, TRIP_MS = 12, FAST_US = 300 };
 
 static void set_link(struct paxos_rig *rig, uint32_t seat, uint32_t trip_ms, uint32_t us)
 {
@@ -114,7 +114,6 @@ static void a_vote_is_sent_only_if_it_is_worthwhile(void **state)
         {TRIP_MS, UINT32_MAX, 0, false},
         {TRIP_MS, 6000, PAXOS_READ_CONFIRMS_VOTES, true},
         {TRIP_MS, 6001, PAXOS_READ_CONFIRMS_VOTES, false},
-        {TRIP_MS, FAST_US, OLD_MARK, false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct paxos_rig rig;

@@ -91,6 +91,10 @@ static void listen_as(struct world *world, int type, const char *ip)
     (void)snprintf(endpoint, sizeof endpoint, "tcp://%s:%s", ip, world->port);
     world->listener = zmq_socket(world->context, type);
     assert_non_null(world->listener);
+    enum { OPTION_METADATA = 95 }; // without the property the peer would be too old
+    static const char PROPERTY[] = PEER_ATTACHMENTS_PROPERTY ":1";
+    assert_int_equal(
+        zmq_setsockopt(world->listener, OPTION_METADATA, PROPERTY, sizeof PROPERTY), 0);
     while (zmq_bind(world->listener, endpoint) != 0) {
         assert_true(clock_now_ms() < deadline_ms);
         (void)poll(NULL, 0, 1);

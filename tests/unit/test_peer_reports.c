@@ -1,6 +1,8 @@
 /* Any node tells the state of all (H5), and counts only the failures that it survives (H6). */
 #include "config/etcd/table.h"
 #include "paxos/member.h"
+#include "replica/peer_addresses.h"
+#include "service/pending/errors.h"
 #include "service/reports/warning_kinds.h"
 #include "service/state.h"
 #include "unit/support/nodes.h"
@@ -136,7 +138,7 @@ static void a_peers_warning_is_named_and_changes_no_health(void **state)
         "warning.\",\"findings\":[\"n2 "
         "has a log that is not synced on each write. For details, ");
     expect(0, OP_MEMBERS,
-           "{\"release\":\"0.0-test\",\"serves\":true,\"warnings\":[\"durability\"],"
+           "{\"release\":\"1.0-test\",\"serves\":true,\"warnings\":[\"durability\"],"
            "\"hears\":[\"n1\",\"n3\"],\"clock_offset_ms\":0,"
            "\"problems\":\"a log that is not synced on each write\"}");
     expect(0, OP_METRICS, "consens_member_warning{member=\"n2\",kind=\"durability\"} 1");
@@ -153,8 +155,40 @@ static void another_release_is_named(void **state)
     start(3);
     service_of(1)->settings.version = "9.1.0";
     nodes_run(rig.nodes, PEER_REPORTS_EVERY_MS);
-    expect(0, OP_STATUS, "n2 runs release 9.1.0, and n1 runs 0.0-test");
+    expect(0, OP_STATUS, "n2 runs release 9.1.0, and n1 runs 1.0-test");
     expect(0, OP_MEMBERS, "\"version\":\"9.1.0\"");
+}
+
+static void a_report_shows_a_peer_that_is_too_old(void **state)
+{
+    (void)state;
+    start(3);
+    service_of(1)->settings.version = "0.9.0";
+    service_of(2)->settings.version = RELEASE_OLDEST_PEER;
+    nodes_run(rig.nodes, PEER_REPORTS_EVERY_MS);
+    expect(0, OP_STATUS, "\"warnings\":[\"n2 runs a release before " RELEASE_OLDEST_PEER);
+    service_of(1)->settings.version = RELEASE_OLDEST_PEER;
+    nodes_run(rig.nodes, PEER_REPORTS_EVERY_MS);
+    expect(0, OP_STATUS, "\"warnings\":[],\"health\":\"ok\"");
+}
+
+static void peers_that_are_too_old_count_as_down_and_change_no_log(void **state)
+{
+    (void)state;
+    start(3);
+    struct replica *replica = rig.nodes->node[0].replica;
+    cs_slot length = replica_view(replica)->length;
+    replica_note_too_old(replica, 1u << 1 | 1u << 2);
+    assert_int_equal(nodes_await(rig.nodes, nodes_put(rig.nodes, 2, "k", "v"), 1000)
+                         ->reply.result.status,
+                     CS_CREATED);
+    nodes_run(rig.nodes, 5000);
+    assert_int_equal(replica_view(replica)->length, length);
+    expect(0, OP_STATUS, "\"warnings\":[\"n2, n3 run a release before");
+    assert_null(strstr(page(0, OP_STATUS), "cannot be reached"));
+    replica_note_too_old(replica, 0);
+    nodes_run(rig.nodes, 5000);
+    expect(0, OP_STATUS, HEALTHY);
 }
 
 static void a_voter_that_cannot_serve_counts_as_failed(void **state)
@@ -290,33 +324,17 @@ static void a_stopped_node_is_unknown_and_blames_no_link(void **state)
     expect(0, OP_STATUS, "`. For consens member rm, use etcdctl member remove\"");
 }
 
-static void a_release_without_reports_is_unknown_but_counts(void **state)
+static void a_peer_that_has_never_reported_does_not_count(void **state)
 {
     (void)state;
     rig.mute = 2;
     start(3);
     nodes_run(rig.nodes, 2 * (uint64_t)PEER_REPORTS_STALE_MS);
     expect(0, OP_STATUS,
-           "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster "
-           "can lose 1; n2 is in an "
-           "unknown state.\"");
+           "but one failure could cause an outage; n2 is in an unknown state.");
     expect(0, OP_STATUS, "n2 is unknown: it has sent no report yet");
-    expect(0, OP_MEMBERS, "\"version\":\"0.11.0\"");
+    expect(0, OP_MEMBERS, "\"version\":null");
     assert_null(strstr(page(0, OP_METRICS), "consens_member_serves{member=\"n2\"}"));
-}
-
-static void a_cut_between_releases_without_reports_counts(void **state)
-{
-    (void)state;
-    rig.mute = 3;
-    start(3);
-    rig.cut = 3;
-    nodes_run(rig.nodes, 5000);
-    expect(2, OP_STATUS, "could cause an outage; the link between n1 and n2 fails");
-    assert_null(strstr(page(0, OP_STATUS), "member keep"));
-    service_of(2)->settings.security = SERVICE_MIXED;
-    expect(2, OP_STATUS, "could cause an outage; 1 warning");
-    assert_null(strstr(page(2, OP_METRICS), "{member=\"n1\",peer=\"n2\"}"));
 }
 
 static void a_step_of_the_own_clock_blames_no_peer(void **state)
@@ -547,7 +565,6 @@ int main(void)
         cmocka_unit_test_teardown(a_write_before_an_outage_is_not_dated_to_its_end, end),
         cmocka_unit_test_teardown(a_peers_warning_is_named_and_changes_no_health, end),
         cmocka_unit_test_teardown(every_node_names_a_cut_link_to_the_leader, end),
-        cmocka_unit_test_teardown(a_cut_between_releases_without_reports_counts, end),
         cmocka_unit_test_teardown(a_step_of_the_own_clock_blames_no_peer, end),
         cmocka_unit_test_teardown(
             a_clock_that_steps_is_not_recorded_before_it_is_compared, end),
@@ -555,6 +572,9 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(the_newest_backup_ages_on_all_nodes, end),
         cmocka_unit_test_teardown(another_release_is_named, end),
+        cmocka_unit_test_teardown(a_report_shows_a_peer_that_is_too_old, end),
+        cmocka_unit_test_teardown(peers_that_are_too_old_count_as_down_and_change_no_log,
+                                  end),
         cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),
         cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,
                                   end),
@@ -563,7 +583,7 @@ int main(void)
         cmocka_unit_test(a_kind_of_a_newer_release_is_not_printed),
         cmocka_unit_test_teardown(five_nodes_count_only_a_fully_linked_quorum, end),
         cmocka_unit_test_teardown(a_stopped_node_is_unknown_and_blames_no_link, end),
-        cmocka_unit_test_teardown(a_release_without_reports_is_unknown_but_counts, end),
+        cmocka_unit_test_teardown(a_peer_that_has_never_reported_does_not_count, end),
         cmocka_unit_test_teardown(a_stale_report_is_unknown_and_does_not_count, end),
         cmocka_unit_test_teardown(
             a_secure_peer_shows_nothing_to_a_caller_without_a_credential, end),

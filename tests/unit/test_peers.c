@@ -179,18 +179,27 @@ static void a_large_frame_changes_its_owner(void **state)
     assert_null(peers_take_attachment(world->peers[1]));
 }
 
-/* Runs node 0 until it would attach a large payload for node 1, or would not. */
-static void await_attaching(struct world *world, bool is_expected)
+/* Runs node 0 until it has found that node 1 is too old, or that it is not. */
+static void await_too_old(struct world *world, bool is_expected)
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
     uint32_t seat = 0;
-    while (peers_should_attach(world->peers[0], 1, FRAME_BYTES_MAX) != is_expected) {
+    char route[256];
+    while (peers_too_old(world->peers[0]) != (is_expected ? 1u << 1 : 0)) {
         assert_true(clock_now_ms() < deadline_ms);
         wait_a_little(world->peers[0]);
+        (void)peers_receive_lost(world->peers[0], &seat);
         if (world->peers[1] != NULL) {
             drain(world->peers[1]);
+            continue;
         }
-        (void)peers_receive_lost(world->peers[0], &seat);
+        int bytes = zmq_recv(world->stranger, route, sizeof route, ZMQ_DONTWAIT);
+        if (bytes > 0) {
+            assert_int_equal(zmq_recv(world->stranger, NULL, 0, 0), 0); // the name query
+            assert_int_equal(zmq_send(world->stranger, route, (size_t)bytes, ZMQ_SNDMORE),
+                             bytes);
+            assert_int_equal(zmq_send(world->stranger, "n1", 2, 0), 2);
+        }
     }
 }
 
@@ -205,8 +214,7 @@ static void an_attachment_arrives_with_its_frame_and_outlives_the_sockets(void *
 {
     struct world *world = *state;
     open_node(world, 1);
-    await_attaching(world, true);
-    assert_false(peers_should_attach(world->peers[0], 1, PEER_LARGE_FRAME_BYTES - 1));
+    settle(world, 0);
     struct shared *sent = make_payload(PEER_LARGE_FRAME_BYTES);
     peers_send_attached(world->peers[0], 1, view_of_text("head"), sent);
     assert_true(view_is_text(exchange(world, 0, "next"), "head"));
@@ -217,7 +225,25 @@ static void an_attachment_arrives_with_its_frame_and_outlives_the_sockets(void *
     assert_int_equal(view_compare(shared_view(kept), shared_view(sent)), 0);
     shared_release(&kept);
     shared_release(&sent);
-    await_attaching(world, false); // it may return with an earlier release
+}
+
+static void a_port_without_the_property_gets_no_frame_until_it_is_upgraded(void **state)
+{
+    struct world *world = *state;
+    world->stranger = zmq_socket(world->context, ZMQ_ROUTER);
+    assert_int_equal(zmq_bind(world->stranger, world->list[1]), 0);
+    await_too_old(world, true);
+    struct shared *payload = make_payload(PEER_LARGE_FRAME_BYTES);
+    peers_send(world->peers[0], 1, view_of_text("frame"));
+    peers_send_urgent(world->peers[0], 1, view_of_text("heartbeat"));
+    peers_send_attached(world->peers[0], 1, view_of_text("head"), payload);
+    shared_release(&payload);
+    assert_int_equal(peers_sent_to(world->peers[0], 1).dropped_frames, 3);
+    (void)zmq_close(world->stranger);
+    world->stranger = NULL;
+    open_node(world, 1);
+    await_too_old(world, false);
+    assert_true(view_is_text(exchange(world, 0, "next"), "next"));
 }
 
 static void frames_to_a_stalled_peer_share_one_counted_payload(void **state)
@@ -226,7 +252,7 @@ static void frames_to_a_stalled_peer_share_one_counted_payload(void **state)
     struct world *world = *state;
     world->extra_frame_bytes = BYTES;
     open_node(world, 1);
-    await_attaching(world, true);
+    settle(world, 0);
     struct shared *payload = make_payload(BYTES);
     for (int i = 0; i < 2 * QUEUE_MAX; i++) {
         peers_send_attached(world->peers[0], 1, view_of_text("head"), payload);
@@ -451,6 +477,9 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             an_attachment_arrives_with_its_frame_and_outlives_the_sockets, set_up,
+            tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_port_without_the_property_gets_no_frame_until_it_is_upgraded, set_up,
             tear_down),
         cmocka_unit_test_setup_teardown(
             frames_to_a_stalled_peer_share_one_counted_payload, set_up, tear_down),

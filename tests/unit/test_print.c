@@ -77,7 +77,6 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "cluster\n"
               "    name = \"consens\"\n"
               "    realm = \"\"\n"
-              "    max-level = \"\"\n"
               "    secret = \"\"\n"
               "    insecure = 0\n"
               "    node\n"

@@ -190,10 +190,8 @@ static void wiped_node_halts_and_says_no_more(void **state)
     nodes_free(&nodes);
 }
 
-static bool always_attach(void *context, uint32_t seat, size_t payload_bytes)
+static bool always_attach(size_t payload_bytes)
 {
-    (void)context;
-    (void)seat;
     (void)payload_bytes;
     return true;
 }

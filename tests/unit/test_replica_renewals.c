@@ -351,20 +351,6 @@ static void etcds_clients_see_no_revision_that_their_node_lacks(void **state)
     nodes_free(&nodes);
 }
 
-static void an_earlier_release_gets_no_result(void **state)
-{
-    (void)state;
-    uint32_t stuck = start_with_stuck_follower();
-    nodes->node[leader].replica->core->peers[stuck].asked_round =
-        PAXOS_ROUND_OF_LEVEL(LEVEL_MEMBERS);
-    nodes->node[stuck].replica->core->election.round =
-        PAXOS_ROUND_OF_LEVEL(LEVEL_MEMBERS);
-    (void)submit(stuck, RENEW);
-    nodes_run(nodes, 100);
-    assert_int_equal(last_result.bytes, 0);
-    nodes_free(&nodes);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -378,7 +364,6 @@ int main(void)
         cmocka_unit_test(only_a_decided_and_successful_renewal_is_acknowledged),
         cmocka_unit_test(a_result_for_another_run_is_ignored),
         cmocka_unit_test(etcds_clients_see_no_revision_that_their_node_lacks),
-        cmocka_unit_test(an_earlier_release_gets_no_result),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -67,7 +67,6 @@ static void every_key_reaches_its_field(void **state)
                               "            peer = \"tcp://10.0.0.1:5\"\n"
                               "            peer-advertise = \"tcp://10.0.0.2:6\"\n"
                               "            client = \"tcp://10.0.0.3:7\"\n"
-                              "            events = \"tcp://10.0.0.4:8\"\n"
                               "        n1\n"
                               "server\n"
                               "    data = \"/var/lib/consens\"\n"

@@ -8,6 +8,7 @@
 #include "base/socket.h"
 #include "crypto/passwords.h"
 #include "node/running/routers.h"
+#include "peers/peer.h"
 #include "replica/origin.h"
 
 static uint32_t level_of(const struct engine *engine)
@@ -22,10 +23,9 @@ static void send_peer(void *context, uint32_t seat, struct cs_buffer *frame)
     peers_send_buffer(engine->peers, seat, frame);
 }
 
-static bool should_attach(void *context, uint32_t seat, size_t payload_bytes)
+static bool should_attach(size_t payload_bytes)
 {
-    const struct engine *engine = context;
-    return peers_should_attach(engine->peers, seat, payload_bytes);
+    return payload_bytes >= PEER_LARGE_FRAME_BYTES;
 }
 
 static void send_attached(void *context,

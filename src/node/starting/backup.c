@@ -238,29 +238,12 @@ static int read_own(const struct backup_source *source,
     return out_backup->kv != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_DAMAGED;
 }
 
-bool backup_check_level(const struct settings *settings,
-                        const char *feature,
-                        struct error *out_error)
-{
-    return settings->level_max == 0 || settings->level_max >= LEVEL_IMPORTS ||
-           error_set(
-               out_error,
-               "%s needs cluster level %d, but cluster/max-level (CONSENS_MAX_LEVEL) "
-               "is %u. Remove that setting",
-               feature, LEVEL_IMPORTS, settings->level_max);
-}
-
 int backup_read(const struct backup_source *source,
                 struct backup *out_backup,
                 struct error *out_error)
 {
-    int code = (backup_is_etcd(source->path) ? read_etcd : read_own)(source, out_backup,
-                                                                     out_error);
-    bool imports = code == ENGINE_EXIT_OK && out_backup->is_foreign;
-    return imports &&
-                   !backup_check_level(source->settings, "a snapshot of etcd", out_error)
-               ? BACKUP_UNFIT
-               : code;
+    return (backup_is_etcd(source->path) ? read_etcd : read_own)(source, out_backup,
+                                                                 out_error);
 }
 
 void backup_fini(struct backup *backup)

@@ -42,10 +42,6 @@ bool backup_check_wrapping(const char *path, struct error *out_error);
 int backup_read(const struct backup_source *source,
                 struct backup *out_backup,
                 struct error *out_error);
-/* False, with a message: cluster/max-level forbids this kind of restore (C10). */
-bool backup_check_level(const struct settings *settings,
-                        const char *feature,
-                        struct error *out_error);
 
 void backup_fini(struct backup *backup);
 

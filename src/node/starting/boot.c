@@ -258,7 +258,6 @@ static void fill_core_settings(const struct engine *engine,
                      !starting_has(engine->starting, DISK_CONFIG) &&
                      !starting_has(engine->starting, DISK_RESTORED)),
         .adopts = engine->recovery.is_adopted,
-        .level_max = settings->level_max,
     };
     paxos_set_timers(out_settings, (uint32_t)settings->heartbeat_ms);
     memcpy(out_settings->names, seating->names, sizeof seating->names);

@@ -107,9 +107,6 @@ int restore_choose_jump(const struct settings *settings,
         *out_jump = backup->is_foreign ? 0 : ORIGIN_JUMP_BY_CLOCK;
         return ENGINE_EXIT_OK;
     }
-    if (!backup_check_level(settings, name, out_error)) {
-        return BACKUP_UNFIT;
-    }
     uint64_t revision = kv_revision(backup->kv);
     uint64_t jump_max =
         revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;

@@ -38,8 +38,7 @@ maybe_refuse_unfit(struct handovers *handovers, struct waiter *waiter, bool was_
     const struct paxos_core *core = replica_core(handovers->replica);
     uint32_t trouble = paxos_trouble_of(core, waiter->target);
     if (mask_has(paxos_fit_members(core), waiter->target) ||
-        trouble == PAXOS_TROUBLE_DOWN || trouble == PAXOS_TROUBLE_STARTING ||
-        trouble == PAXOS_TROUBLE_UNNAMED) {
+        trouble == PAXOS_TROUBLE_DOWN || trouble == PAXOS_TROUBLE_STARTING) {
         return;
     }
     const struct health_message *words = health_message_of(trouble);

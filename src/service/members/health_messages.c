@@ -14,8 +14,6 @@ static const struct health_message WORDS[] = {
                                 "Check that its volume has space for the data, and wait "
                                 "until it has caught up"},
     [PAXOS_TROUBLE_STOPPING] = {"is shutting down", "Start it again"},
-    [PAXOS_TROUBLE_UNNAMED] = {"is stopping, is behind, or has a full or stalled disk",
-                               "Follow the warnings in its status"},
     [PAXOS_TROUBLE_STUCK] = {"has stopped storing writes",
                              "Check its disk and its link to the leader"},
     [PAXOS_TROUBLE_LAGGING] = {"lags behind by several seconds",
@@ -30,5 +28,6 @@ static const struct health_message WORDS[] = {
 const struct health_message *health_message_of(uint32_t trouble)
 {
     CHECK(trouble < sizeof WORDS / sizeof *WORDS);
-    return &WORDS[trouble];
+    // The numbers have a gap, which a peer may send.
+    return &WORDS[WORDS[trouble].state != NULL ? trouble : PAXOS_TROUBLE_NONE];
 }

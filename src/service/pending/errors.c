@@ -1,9 +1,9 @@
 #include "service/pending/errors.h"
+#include "base/level.h"
 #include "base/plural.h"
 #include "paxos/member.h"
 #include "paxos/member_health.h"
 #include "service/members/advice.h"
-#include "service/members/levels.h"
 #include "service/members/member_set.h"
 
 const char *errors_voters_word(const struct replica *replica)
@@ -19,6 +19,19 @@ bool errors_add_learners(const struct replica *replica, struct error *out)
     uint32_t count = advice_add_names(replica, learners, out);
     if (count > 0) {
         error_add(out, " %s not vote at present", count == 1 ? "does" : "do");
+    }
+    return count > 0;
+}
+
+bool errors_add_too_old(const struct replica *replica, uint32_t seats, struct error *out)
+{
+    uint32_t count = advice_add_names(replica, seats, out);
+    if (count > 0) {
+        error_add(out,
+                  " %s a release before " RELEASE_OLDEST_PEER ", which is too old to run "
+                  "beside " RELEASE_VERSION ". Stop all nodes, upgrade them, and start "
+                  "them again",
+                  count == 1 ? "runs" : "run");
     }
     return count > 0;
 }
@@ -381,7 +394,9 @@ void errors_set_status(const struct replica *replica,
     out->text[0] = '\0';
     bool is_stuck =
         status == CS_NO_QUORUM || status == CS_NO_LEADER || status == CS_STARTING;
-    if (is_stuck && !replica_view(replica)->happy && advice_add(replica, out)) {
+    if (is_stuck && !replica_view(replica)->happy &&
+        (errors_add_too_old(replica, replica_too_old(replica), out) ||
+         advice_add(replica, out))) {
         error_add(out, ". Nothing was applied");
     } else if (status == CS_NO_QUORUM) {
         errors_add_no_quorum(replica, out);
@@ -407,9 +422,6 @@ void errors_set_status(const struct replica *replica,
         add_disk_full(replica, waiter, out);
     } else if (status == CS_MEMORY_FULL) {
         add_memory_full(replica, out);
-    } else if (status == CS_OLD_RELEASE && levels_find_holders(replica) != 0) {
-        error_add(out, "this request needs a higher cluster level, but ");
-        (void)levels_add_held(replica, out);
     } else {
         error_add(out, "%s", status_text(status));
     }

@@ -31,9 +31,6 @@ uint32_t warnings_collect(const struct replica *replica,
 #define WARNING_LINK                                                                     \
     "the link between %s and %s fails, although both run. Check the addresses, "         \
     "firewalls and MTU between their peer ports, in both directions"
-/* %s: the reason. */
-#define WARNING_OTHER_RELEASE                                                            \
-    "messages from another node are rejected: %s. Run the same release on all nodes"
 /* %s: the name of the file. */
 #define WARNING_VANISHED                                                                 \
     "%s has vanished from this node's data directory. The node keeps running, but "      \

@@ -329,13 +329,12 @@ static void write_peer(const struct overview *overview, uint32_t seat, struct js
     if (mask_has(overview->unknown & ~overview->unready & ~find_explained(overview),
                  seat) &&
         should_have_reported(replica, seat)) {
-        (void)error_set(
-            &text, "the state of %s is unknown: %s", name,
-            mask_has(overview->hidden, seat)
-                ? "it shows its state only to callers with a credential"
-            : mask_has(overview->late, seat)
-                ? "its reports are late. Check its load and its link"
-                : "it has sent no report yet. Releases before 0.8.0 send none");
+        (void)error_set(&text, "the state of %s is unknown: %s", name,
+                        mask_has(overview->hidden, seat)
+                            ? "it shows its state only to callers with a credential"
+                        : mask_has(overview->late, seat)
+                            ? "its reports are late. Check its load and its link"
+                            : "it has sent no report yet");
     } else if (mask_has(overview->known, seat) && strcmp(release, own) != 0) {
         (void)error_set(&text, "%s runs release %s, and %s runs %s", name, release,
                         replica_own_name(replica), own);

@@ -11,7 +11,7 @@
 #include "wire/node_report.h"
 
 enum {
-    // A report travels as the answer to a question that nobody asks. Earlier releases drop those.
+    // A report travels as the answer to a question that nobody asks.
     PEER_REPORTS_NOTE_ID = 0,
     PEER_REPORTS_EVERY_MS = 2000, // without a change
     PEER_REPORTS_STALE_MS = 7000, // three in a row were lost
@@ -59,6 +59,8 @@ struct node_report peer_reports_describe(const struct peer_reports *reports,
 uint32_t peer_reports_find_reported(const struct peer_reports *reports, uint64_t age_ms);
 /* The mask of the peers whose kept report is recent, and from the process that is heard now. */
 uint32_t peer_reports_find_current(const struct peer_reports *reports);
+/* The mask of the peers whose handshake or report shows a release before RELEASE_OLDEST_PEER. */
+uint32_t peer_reports_find_too_old(const struct peer_reports *reports);
 
 struct link_map {     // masks of seats
     uint32_t known;   // the members that have said which of their links work

@@ -6,7 +6,6 @@
 #include "paxos/member.h"
 #include "replica/peer_addresses.h"
 #include "service/members/advice.h"
-#include "service/members/levels.h"
 #include "service/members/member_set.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
@@ -38,20 +37,6 @@ static uint32_t generation_of(const struct replica *replica)
     return paxos_latest_of(replica_core(replica))->generation;
 }
 
-static void write_holders(const struct replica *replica, struct json *json)
-{
-    uint32_t holders = levels_find_holders(replica);
-    if (holders == 0) {
-        return;
-    }
-    json_open_array(json, "level_held_by");
-    MEMBER_SET_FOREACH(seat, holders)
-    {
-        json_put_text(json, NULL, replica_name(replica, seat));
-    }
-    json_close_array(json);
-}
-
 static void write_identity(const struct status_facts *facts, struct json *json)
 {
     const struct replica *replica = facts->replica;
@@ -68,7 +53,6 @@ static void write_identity(const struct status_facts *facts, struct json *json)
     json_put_text(json, "version", settings->version);
     json_put_u64(json, "level", LEVEL_OWN);
     json_put_u64(json, "cluster_level", kv_level(replica_state(replica)));
-    write_holders(replica, json);
 }
 
 static void write_progress(const struct replica *replica, struct json *json)
@@ -225,18 +209,6 @@ static const char *member_role(const struct replica *replica,
     return member->abstains ? "abstaining" : member->is_gated ? "gated" : "follower";
 }
 
-/* Without a report, a peer's version is that of the first release with its level. */
-static void write_version(const struct status_facts *facts,
-                          uint32_t seat,
-                          uint32_t level,
-                          struct json *json)
-{
-    const struct overview *overview = facts->overview;
-    json_put_text(json, "version",
-                  mask_has(overview->known, seat) ? overview->reports[seat].release
-                                                  : level_first_release(level));
-}
-
 static void write_address(struct json *json, const char *field, const char *address)
 {
     json_put_text(json, field, address[0] != '\0' ? address : NULL);
@@ -266,7 +238,10 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
     json_put_u64_or_null(json, "round_trip_ms", member.is_answering,
                          member.round_trip_ms);
     json_put_u64_or_null(json, "level", is_known, member.level);
-    write_version(facts, seat, is_known ? member.level : 0, json);
+    json_put_text(json, "version",
+                  mask_has(facts->overview->known, seat)
+                      ? facts->overview->reports[seat].release
+                      : NULL);
     write_address(json, "url", card->http);
     write_address(json, "client", card->client);
     write_address(json, "client_secure", card->secure);

@@ -4,7 +4,7 @@
 
 // A node's obstacle already says that it is delayed or stopping.
 #define NO_OWN_PROBLEM                                                                   \
-    "unreachable learners stuck even_voters level_held quota nospace idempotency delay " \
+    "unreachable learners stuck even_voters quota nospace idempotency delay "            \
     "stopping "
 
 static const struct {
@@ -24,11 +24,9 @@ static const struct {
     {"history", "too few retained revisions"},
     {"insecure", "access without a token turned on"},
     {"learner_memory", "more data than the memory limit allows"},
-    {"level_passed", "a cluster/max-level that the cluster has passed"},
     {"memory", "little free memory"},
-    {"mtu", "a link that loses large packets"}, // from nodes up to 0.9.0
     {"open_files", "nearly reached the limit of open files"},
-    {"other_release", "rejected messages of another release"},
+    {"other_release", "a peer of an incompatible release"},
     {"page_cache", "a file system without direct I/O"},
     {"peer_secret", "a peer with another secret"},
     {"ports", "ports in the ephemeral range"},

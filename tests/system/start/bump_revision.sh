@@ -20,7 +20,6 @@ await_disks 0
 end 0 1 2
 like 'the value must be a number' 'expected a whole number' "$(CONSENS_BUMP_REVISION=1e9 force)"
 like '... that keeps revisions exact' 'at most .* Nothing was changed' "$(CONSENS_BUMP_REVISION=18446744073709551615 force)"
-like '... and needs level 6' 'needs cluster level 6' "$(CONSENS_MAX_LEVEL=5 force)"
 force >out
 begin 0
 has_jumped 'recover --force takes it' 0 100000.

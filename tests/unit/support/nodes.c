@@ -329,7 +329,7 @@ static void make_service(struct nodes_node *node)
         .cluster_name = "t\xc3\xabst \"1\" \xeb", // UTF-8, and a byte that is not
         .durability = node->nodes->durability,
         .log_io = node->nodes->log_io,
-        .version = "0.0-test",
+        .version = "1.0-test",
         .etcd_url = url,
         .peer_urls = url,
         .client_urls = url,
