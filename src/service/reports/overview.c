@@ -567,7 +567,10 @@ static struct error list_faults(const struct overview *overview)
     // A node that does not vote may not learn whether the others do.
     uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
     struct error faults = {0};
-    add_clause(replica, all & ~heard, "is unreachable", "are unreachable", &faults);
+    uint32_t too_old = all & replica_too_old(replica);
+    add_clause(replica, too_old, "is too old", "are too old", &faults);
+    add_clause(replica, all & ~heard & ~too_old, "is unreachable", "are unreachable",
+               &faults);
     add_clause(replica, heard & view->voters & ~voters, "does not vote", "do not vote",
                &faults);
     uint32_t stuck = heard & voters & paxos_stuck_voters(core);
