@@ -2,6 +2,7 @@
 
 #include "base/hex.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 enum {
     KEY_DIGITS = 2 * CURVE_KEY_BYTES,
@@ -11,24 +12,14 @@ enum {
     VARIETY_MIN = 16,
 };
 
-/* Also removes the byte order mark that some editors write. */
 static struct cs_view trim(struct cs_view text)
 {
-    (void)text_take_prefix(&text, "\xef\xbb\xbf");
-    return text_trim_whitespace(text);
+    return text_trim_whitespace(utf8_skip_mark(text));
 }
 
 static bool decode_key(const uint8_t *digits, uint8_t out_key[CURVE_KEY_BYTES])
 {
     return hex_decode(view_of(digits, KEY_DIGITS), out_key, CURVE_KEY_BYTES);
-}
-
-bool token_is_utf16(struct cs_view text)
-{
-    // The first character is ASCII, perhaps after a byte order mark.
-    bool has_mark = text.bytes >= 4 && text.data[0] + text.data[1] == 0xff + 0xfe;
-    size_t at = has_mark ? 2 : 0;
-    return text.bytes >= at + 2 && (text.data[at] == 0) != (text.data[at + 1] == 0);
 }
 
 bool token_has_prefix(struct cs_view text)
@@ -38,7 +29,7 @@ bool token_has_prefix(struct cs_view text)
 
 bool token_parse(struct cs_view text, struct token *out_token, struct error *out_error)
 {
-    if (token_is_utf16(text)) {
+    if (utf8_is_utf16(text)) {
         return error_set(out_error, "the token is UTF-16; save it as UTF-8");
     }
     text = trim(text);

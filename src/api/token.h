@@ -35,8 +35,6 @@ struct server_keys {
     uint8_t keys[SERVER_KEYS_MAX][CURVE_KEY_BYTES];
 };
 
-/* True if a token or a CA file was saved as UTF-16, as Windows PowerShell's > does. */
-bool token_is_utf16(struct cs_view text);
 /* True if the text is meant as a token, valid or not. Ignores padding as token_parse() does. */
 bool token_has_prefix(struct cs_view text);
 /* Ignores surrounding white space and a byte order mark. The error is a clause that never quotes

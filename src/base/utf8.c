@@ -1,5 +1,7 @@
 #include "base/utf8.h"
 
+#include "base/text.h"
+
 size_t utf8_character_bytes(struct cs_view bytes)
 {
     static const struct {
@@ -31,4 +33,21 @@ size_t utf8_character_bytes(struct cs_view bytes)
         return is_whole ? rows[i].bytes : 0;
     }
     return 0;
+}
+
+bool utf8_is_utf16(struct cs_view text)
+{
+    const uint8_t *at = text.data;
+    if (view_begins_with(text, view_of_text("\xff\xfe")) ||
+        view_begins_with(text, view_of_text("\xfe\xff"))) {
+        return true;
+    }
+    return text.bytes >= UTF8_HEAD_BYTES && (at[0] == 0) != (at[1] == 0) &&
+           (at[0] == 0) == (at[2] == 0) && (at[1] == 0) == (at[3] == 0);
+}
+
+struct cs_view utf8_skip_mark(struct cs_view text)
+{
+    (void)text_take_prefix(&text, "\xef\xbb\xbf");
+    return text;
 }

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/plain_files.h"
+#include "base/utf8.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -75,7 +76,7 @@ static bool load_ca_file(struct client_credential *credential,
                                            : ENAMETOOLONG;
     credential->mismatch = KEYLESS_MISMATCH;
     take_server_keys(credential, view_of_buffer(&text));
-    bool is_utf16 = token_is_utf16(view_of_buffer(&text));
+    bool is_utf16 = utf8_is_utf16(view_of_buffer(&text));
     bool is_ca = credential->has_ca_keys ||
                  (text.bytes > 0 &&
                   memmem(text.data, text.bytes, PEM_START, strlen(PEM_START)) != NULL);

@@ -1,34 +1,19 @@
 #include "config/lines.h"
 
-#include "base/text.h"
-
-// Detected by the byte-order mark, or by two ASCII characters with a zero byte each.
-static bool is_utf16(struct cs_view text)
-{
-    const uint8_t *at = text.data;
-    if (text.bytes < 2) {
-        return false;
-    }
-    if ((at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff)) {
-        return true;
-    }
-    return text.bytes >= 4 && (at[0] == 0) != (at[1] == 0) &&
-           (at[0] == 0) == (at[2] == 0) && (at[1] == 0) == (at[3] == 0);
-}
+#include "base/utf8.h"
 
 bool lines_begin(const char *file,
                  struct cs_view text,
                  struct lines *out_lines,
                  struct error *out_error)
 {
-    if (is_utf16(text)) {
+    if (utf8_is_utf16(text)) {
         return error_set(out_error,
                          "%s: this file is saved as UTF-16 (Windows calls it "
                          "\"Unicode\"); save it as UTF-8",
                          file);
     }
-    (void)text_take_prefix(&text, "\xef\xbb\xbf"); // the byte-order mark of UTF-8
-    *out_lines = (struct lines){.last.file = file, .left = text};
+    *out_lines = (struct lines){.last.file = file, .left = utf8_skip_mark(text)};
     return true;
 }
 

@@ -30,10 +30,6 @@ bool in_json_read_part(struct cs_view text,
                        struct cs_buffer *out,
                        uint32_t *out_line_index,
                        char out_reason[IN_JSON_REASON_BYTES]);
-/* Reads only the first two bytes. */
-bool in_json_is_utf16(struct cs_view text);
-/* The length of the text's byte-order mark, or 0. */
-size_t in_json_mark_bytes(struct cs_view text);
 
 struct json_t;
 

@@ -224,6 +224,18 @@ static void the_first_expiry_of_each_file_is_reported(void **state)
     assert_int_equal(expiries[CERT_EXPIRY_CLIENT_CA].state, CERT_EXPIRY_PAST);
 }
 
+/* As Windows PowerShell's > saves it. */
+static void copy_as_utf16(const char *from, const char *to)
+{
+    FILE *narrow = fopen(from, "r");
+    FILE *wide = fopen(to, "w");
+    assert_true(narrow != NULL && wide != NULL && fputs("\xff\xfe", wide) >= 0);
+    for (int byte = 0; (byte = fgetc(narrow)) != EOF;) {
+        assert_int_equal(fprintf(wide, "%c%c", byte, 0), 2);
+    }
+    assert_int_equal(fclose(narrow) | fclose(wide), 0);
+}
+
 static void write_odd_files(void)
 {
     BIO *file = BIO_new_file("old.key", "r");
@@ -240,6 +252,8 @@ static void write_odd_files(void)
     X509_free(certificate);
     EVP_PKEY_free(key);
     tls_rig_join("reversed", "ca.pem", "old.pem");
+    copy_as_utf16("old.pem", "wide.pem");
+    copy_as_utf16("old.key", "wide.key");
     scratch_write("empty", "");
     scratch_write("large", "");
     assert_int_equal(truncate("large", PEM_FILE_BYTES_MAX + 1), 0);
@@ -259,6 +273,9 @@ static void an_unusable_file_is_explained_at_the_start(void **state)
         {"old.pem", "encrypted", "", "is encrypted: remove the passphrase"},
         {"der", "old.key", "", "der (server/tls/certificate) is DER"},
         {"old.pem", "der", "", "der (server/tls/key) is DER"},
+        {"wide.pem", "old.key", "", "wide.pem (server/tls/certificate) is UTF-16; save"},
+        {"old.pem", "wide.key", "", "wide.key (server/tls/key) is UTF-16"},
+        {"", "", "wide.pem", "wide.pem (server/tls/client-ca) is UTF-16"},
         {"reversed", "old.key", "", "is in the wrong order"},
         {"old.pem", "new.key", "", "is not the key of the certificate in old.pem"},
         {"old.key", "old.pem", "", "has no certificate in PEM format"},

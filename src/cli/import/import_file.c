@@ -5,12 +5,12 @@
 #include "cli/import/import_file.h"
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "wire/in_json.h"
 
 enum {
     // A 1.5 MiB value escaped as \u0001, plus other fields.
     OBJECT_BYTES_MAX = 10 * 1024 * 1024,
-    MARK_BYTES = 3, // the UTF-8 byte-order mark
     NO_BYTE = -1,
 };
 
@@ -37,8 +37,8 @@ static int peek(struct input *input, size_t at)
 static int skip_space(struct input *input)
 {
     while (true) {
-        struct cs_view rest = input_peek(input, MARK_BYTES);
-        size_t bytes = in_json_mark_bytes(rest);
+        struct cs_view rest = input_peek(input, UTF8_HEAD_BYTES);
+        size_t bytes = rest.bytes - utf8_skip_mark(rest).bytes;
         while (bytes < rest.bytes && text_is_whitespace(rest.data[bytes])) {
             bytes++;
         }
@@ -225,7 +225,7 @@ static enum import_found find(struct import_file *file, struct error *out_error)
 enum import_found import_file_take(struct import_file *file, struct error *out_error)
 {
     struct input *input = file->input;
-    if (input->taken_bytes == 0 && in_json_is_utf16(input_peek(input, 2))) {
+    if (input->taken_bytes == 0 && utf8_is_utf16(input_peek(input, UTF8_HEAD_BYTES))) {
         file->line = 1;
         (void)error_set(out_error, IN_JSON_UTF16);
         return IMPORT_MALFORMED;
