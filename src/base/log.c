@@ -12,10 +12,10 @@
 #include "base/escape.h"
 #include "base/masking.h"
 #include "base/spare.h"
-#include "base/timestamp.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <openssl/crypto.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -143,7 +143,7 @@ static bool is_stalled(void)
     return began_ms != 0 && clock_now_ms() - began_ms >= LOG_STALL_MS;
 }
 
-/* ---- the head of a line: async-signal-safe, which gmtime_r() is not ---------------- */
+/* ---- the head of a line: async-signal-safe ----------------------------------------- */
 
 static char *put_digits(char *out, long number, int count, char separator)
 {
@@ -159,13 +159,15 @@ static char *put_head(char *out, enum log_level level)
 {
     struct timespec now = {0};
     (void)clock_gettime(CLOCK_REALTIME, &now);
-    const struct date date = timestamp_date((uint64_t)now.tv_sec);
-    out = put_digits(out, date.year, 4, '-');
-    out = put_digits(out, date.month, 2, '-');
-    out = put_digits(out, date.day, 2, 'T');
-    out = put_digits(out, now.tv_sec / 3600 % 24, 2, ':');
-    out = put_digits(out, now.tv_sec / 60 % 60, 2, ':');
-    out = put_digits(out, now.tv_sec % 60, 2, '.');
+    struct tm time = {.tm_year = 70, .tm_mday = 1};
+    (void)OPENSSL_gmtime_adj(&time, 0,
+                             now.tv_sec); // only computes; gmtime_r() takes a lock
+    out = put_digits(out, time.tm_year + 1900, 4, '-');
+    out = put_digits(out, time.tm_mon + 1, 2, '-');
+    out = put_digits(out, time.tm_mday, 2, 'T');
+    out = put_digits(out, time.tm_hour, 2, ':');
+    out = put_digits(out, time.tm_min, 2, ':');
+    out = put_digits(out, time.tm_sec, 2, '.');
     out = put_digits(out, now.tv_nsec / 1000000, 3, 'Z');
     out = stpcpy(stpcpy(stpcpy(out, " "), LEVEL_WORDS[level]), " ");
     return stpcpy(stpcpy(out, name_now), name_now[0] == '\0' ? "" : " ");

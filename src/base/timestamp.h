@@ -14,12 +14,6 @@ struct timestamp {
     char text[40];
 };
 
-struct date {
-    int year;
-    int month; // 1 to 12
-    int day;   // 1 to 31
-};
-
 /*
  * Reads YYYY-MM-DD, T or a space, and HH:MM[:SS[.fraction]] with Z or an offset. The result is in
  * Unix seconds, rounded down. False: the calendar has no such time after 1970.
@@ -27,7 +21,5 @@ struct date {
 bool timestamp_parse(struct cs_view text, uint64_t *out_s);
 /* Shows a Unix time in the zone that is `offset_s` ahead of UTC. */
 struct timestamp timestamp_format(uint64_t time_s, long offset_s);
-/* The day of a Unix time, in UTC. Async-signal-safe. */
-struct date timestamp_date(uint64_t time_s);
 
 #endif

@@ -49,18 +49,13 @@ const char *http_reason(int status)
 // RFC 9110, section 5.6.7. Each thread formats the date at most once a second.
 static const char *format_date(time_t now_s)
 {
-    // strftime() would use the names of the process's locale.
-    static const char days[] = "SunMonTueWedThuFriSat";
-    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     static thread_local char text[80];
     static thread_local time_t text_s;
     if (text_s != now_s || text[0] == '\0') {
         struct tm parts;
         CHECK(gmtime_r(&now_s, &parts) != NULL);
-        (void)snprintf(text, sizeof text, "%.3s, %02d %.3s %04d %02d:%02d:%02d GMT",
-                       days + 3 * (size_t)parts.tm_wday, parts.tm_mday,
-                       months + 3 * (size_t)parts.tm_mon, parts.tm_year + 1900,
-                       parts.tm_hour, parts.tm_min, parts.tm_sec);
+        // The names are English, because the program never calls setlocale().
+        (void)strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
         text_s = now_s;
     }
     return text;

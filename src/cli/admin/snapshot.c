@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/state_record.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "cli/admin/offline.h"
 #include "cli/admin/snapshot_etcd_info.h"
 #include "cli/admin/snapshot_save.h"
@@ -23,10 +24,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
-
-enum { TIME_BYTES = 32 };
 
 struct given {
     struct remote remote;
@@ -97,14 +95,11 @@ count_contents(struct snapshot_file *file, uint64_t *out_keys, uint64_t *out_use
 }
 
 /* Formats the file's mtime, which is the time of the backup unless a copy has reset it. */
-static void format_time(const char *path, char out[TIME_BYTES])
+static struct timestamp format_time(const char *path)
 {
     struct stat status;
-    struct tm fields;
-    out[0] = '\0';
-    if (stat(path, &status) == 0 && gmtime_r(&status.st_mtime, &fields) != NULL) {
-        (void)strftime(out, TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &fields);
-    }
+    return stat(path, &status) == 0 ? timestamp_format((uint64_t)status.st_mtime, 0)
+                                    : (struct timestamp){};
 }
 
 struct summary {
@@ -113,7 +108,7 @@ struct summary {
     uint64_t keys;
     uint64_t users;
     struct id_text cluster_id;
-    char written[TIME_BYTES];
+    struct timestamp written;
 };
 
 static void print_json(const struct summary *summary)
@@ -126,7 +121,7 @@ static void print_json(const struct summary *summary)
     json_put_u64(&json, "slot", report->head.slot);
     json_put_u64(&json, "bytes", report->head.file_bytes);
     json_put_text(&json, "cluster_id", summary->cluster_id.text);
-    json_put_text(&json, "written", summary->written);
+    json_put_text(&json, "written", summary->written.text);
     json_put_u64(&json, "tokens", summary->users);
     json_put_u64(&json, "healed", summary->healed);
     json_put_u64(&json, "lost", report->lost_count);
@@ -152,7 +147,7 @@ static void print_text(const struct summary *summary)
                  (unsigned long long)report->head.revision,
                  (unsigned long long)summary->keys, (unsigned long long)report->head.slot,
                  (unsigned long long)report->head.file_bytes, size.text,
-                 summary->cluster_id.text, summary->written,
+                 summary->cluster_id.text, summary->written.text,
                  (unsigned long long)summary->users, (unsigned long long)summary->healed,
                  (unsigned long long)report->lost_count);
 }
@@ -173,7 +168,7 @@ static int verify_file(const char *path, bool is_json)
     if (is_snapshot) {
         count_contents(&file, &summary.keys, &summary.users);
         summary.cluster_id = field_format_id(report.head.cluster_id);
-        format_time(path, summary.written);
+        summary.written = format_time(path);
         (is_json ? print_json : print_text)(&summary);
         if (console_flush(CLI_OK) != CLI_OK) {
             return CLI_IO_ERROR;
