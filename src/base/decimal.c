@@ -2,7 +2,9 @@
 
 #include "base/text.h"
 
-static struct cs_view take_digits(struct cs_view *text)
+#include <stdckdint.h>
+
+struct cs_view decimal_take_digits(struct cs_view *text)
 {
     size_t count = 0;
     while (count < text->bytes && text->data[count] >= '0' && text->data[count] <= '9') {
@@ -19,10 +21,10 @@ bool decimal_take(struct cs_view *text, struct decimal *out)
     if (text->bytes == 0) { // its data may be NULL
         return false;
     }
-    const struct cs_view whole = take_digits(text);
+    const struct cs_view whole = decimal_take_digits(text);
     if (text->bytes > 0 && text->data[0] == '.') {
         *text = view_of(text->data + 1, text->bytes - 1);
-        out->fraction = take_digits(text);
+        out->fraction = decimal_take_digits(text);
     }
     return whole.bytes > 0 ? text_parse_u64(whole, &out->whole) : out->fraction.bytes > 0;
 }
@@ -36,10 +38,7 @@ bool decimal_add(struct decimal number, uint64_t factor, uint64_t *sum, bool *is
         *is_rounded = *is_rounded || carry % 10 != 0;
         carry /= 10;
     }
-    const uint64_t room = UINT64_MAX - *sum;
-    if (carry > room || number.whole > (room - carry) / factor) {
-        return false;
-    }
-    *sum += number.whole * factor + carry;
-    return true;
+    uint64_t product = 0;
+    return !ckd_mul(&product, number.whole, factor) && !ckd_add(sum, *sum, product) &&
+           !ckd_add(sum, *sum, carry);
 }

@@ -18,6 +18,9 @@ struct decimal {
     struct cs_view fraction; // the digits after the point
 };
 
+/* Consumes the leading digits of a text that is not NULL; there may be none. */
+struct cs_view decimal_take_digits(struct cs_view *text);
+
 /* Consumes "5", "1.5", "5." or ".5". False: there is no digit, or the whole part overflows. */
 bool decimal_take(struct cs_view *text, struct decimal *out);
 

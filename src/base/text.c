@@ -4,6 +4,7 @@
 #include "base/hex.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 enum { SHOWN_CHARACTERS = 40, U64_DIGITS = 20 };
@@ -110,14 +111,10 @@ bool text_parse_u64(struct cs_view text, uint64_t *out_value)
 {
     uint64_t value = 0;
     for (size_t i = 0; i < text.bytes; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
+        if (text.data[i] < '0' || text.data[i] > '9' || ckd_mul(&value, value, 10) ||
+            ckd_add(&value, value, text.data[i] - '0')) {
             return false;
         }
-        uint64_t digit = (uint64_t)(text.data[i] - '0');
-        if (value > (UINT64_MAX - digit) / 10) {
-            return false;
-        }
-        value = value * 10 + digit;
     }
     *out_value = value;
     return text.bytes > 0;

@@ -5,15 +5,13 @@
  */
 #include "etcd/proto/number.h"
 
+#include "base/decimal.h"
 #include "base/text.h"
 
 #define UNROUNDED_END UINT64_C(100000000000000) // 10^14
 #define DOUBLE_END    (UINT64_C(1) << 53)       // doubles have all integers below it
 
-enum {
-    EXPONENT_MAX = 400,    // more than any double has
-    USUAL_DIGITS_MAX = 18, // these always fit into int64_t
-};
+enum { DIGITS_MAX = 18 }; // these always fit into int64_t
 
 struct parts { // of -WHOLE.FRACTIONe-EXPONENT
     bool is_negative;
@@ -21,104 +19,74 @@ struct parts { // of -WHOLE.FRACTIONe-EXPONENT
     struct cs_view fraction;
     bool is_exponent_negative;
     struct cs_view exponent;
-    size_t bytes;
 };
 
-static bool has_at(struct cs_view text, size_t at, uint8_t byte)
+// False: the text is no number.
+static bool split(struct cs_view text, struct parts *out)
 {
-    return at < text.bytes && text.data[at] == byte;
+    *out = (struct parts){.is_negative = text_take_prefix(&text, "-")};
+    if (text.bytes == 0) {
+        return false;
+    }
+    out->whole = decimal_take_digits(&text);
+    const bool has_point = text_take_prefix(&text, ".");
+    out->fraction = decimal_take_digits(&text);
+    const bool has_exponent = text_take_prefix(&text, "e");
+    out->is_exponent_negative =
+        has_exponent && !text_take_prefix(&text, "+") && text_take_prefix(&text, "-");
+    out->exponent = decimal_take_digits(&text);
+    return out->whole.bytes > 0 && has_point == (out->fraction.bytes > 0) &&
+           has_exponent == (out->exponent.bytes > 0) && text.bytes == 0;
 }
 
-static struct cs_view digits_at(struct cs_view text, size_t at)
-{
-    size_t end = at;
-    while (end < text.bytes && text.data[end] >= '0' && text.data[end] <= '9') {
-        end++;
-    }
-    return end > at ? view_of(text.data + at, end - at) : view_of(NULL, 0);
-}
-
-// A point or an `e` without digits is not a part of the number.
-static struct parts split(struct cs_view text)
-{
-    struct parts parts = {.is_negative = has_at(text, 0, '-')};
-    size_t at = parts.is_negative ? 1 : 0;
-    parts.whole = digits_at(text, at);
-    if (parts.whole.bytes == 0) {
-        return parts;
-    }
-    at += parts.whole.bytes;
-    if (has_at(text, at, '.')) {
-        parts.fraction = digits_at(text, at + 1);
-        at += parts.fraction.bytes > 0 ? 1 + parts.fraction.bytes : 0;
-    }
-    if (has_at(text, at, 'e') || has_at(text, at, 'E')) {
-        parts.is_exponent_negative = has_at(text, at + 1, '-');
-        size_t head = parts.is_exponent_negative || has_at(text, at + 1, '+') ? 2 : 1;
-        parts.exponent = digits_at(text, at + head);
-        at += parts.exponent.bytes > 0 ? head + parts.exponent.bytes : 0;
-    }
-    parts.bytes = at;
-    return parts;
-}
-
-// True for a valid number that jansson might round or refuse, and that is therefore parsed here.
 bool number_is_unusual(struct cs_view text)
 {
-    const struct parts parts = split(text);
-    bool is_valid = parts.bytes == text.bytes &&
-                    (parts.whole.bytes < 2 || parts.whole.data[0] != '0');
-    return is_valid && (parts.fraction.bytes > 0 || parts.exponent.bytes > 0 ||
-                        parts.whole.bytes > USUAL_DIGITS_MAX);
+    struct parts parts;
+    return split(text, &parts) &&
+           (parts.whole.bytes == 1 || parts.whole.data[0] != '0') &&
+           (parts.fraction.bytes + parts.exponent.bytes > 0 ||
+            parts.whole.bytes > DIGITS_MAX);
 }
 
-// A digit of the number without its point. Zeros follow the written ones, for an exponent.
-static uint64_t digit_of(const struct parts *parts, size_t index)
+// A number with all its digits is exact below 2^53; another only below 10^14, because lua-cjson
+// keeps 14 digits.
+static enum number_form convert_double(const struct parts *parts,
+                                       struct decimal mantissa,
+                                       uint64_t *out_magnitude)
 {
-    if (index < parts->whole.bytes) {
-        return (uint64_t)(parts->whole.data[index] - '0');
-    }
-    index -= parts->whole.bytes;
-    return index < parts->fraction.bytes ? (uint64_t)(parts->fraction.data[index] - '0')
-                                         : 0;
-}
-
-// Shifts the point without floating-point arithmetic. A number with all its digits is exact below
-// 2^53; another only below 10^14, because lua-cjson keeps 14 digits.
-static enum number_form convert_double(const struct parts *parts, uint64_t *out_magnitude)
-{
+    const bool divides = parts->is_exponent_negative;
     uint64_t exponent = 0;
-    if (parts->exponent.bytes > 0 &&
-        (!text_parse_u64(parts->exponent, &exponent) || exponent > EXPONENT_MAX)) {
+    if (parts->exponent.bytes > 0 && !text_parse_u64(parts->exponent, &exponent)) {
         return NUMBER_INVALID;
     }
-    const size_t written_count = parts->whole.bytes + parts->fraction.bytes;
-    size_t point = parts->whole.bytes + (size_t)exponent; // digits before the real point
-    if (parts->is_exponent_negative) {
-        point = exponent < parts->whole.bytes ? parts->whole.bytes - (size_t)exponent : 0;
+    if (exponent > DIGITS_MAX) {
+        return divides ? NUMBER_INVALID : NUMBER_ROUNDED;
     }
-    for (size_t i = point; i < written_count; i++) {
-        if (digit_of(parts, i) != 0) {
-            return NUMBER_INVALID;
-        }
+    uint64_t power = 1;
+    for (uint64_t i = 0; i < exponent; i++) {
+        power *= 10;
     }
-    const uint64_t end = point <= written_count ? DOUBLE_END : UNROUNDED_END;
-    *out_magnitude = 0;
-    for (size_t i = 0; i < point && *out_magnitude < end; i++) {
-        *out_magnitude = *out_magnitude * 10 + digit_of(parts, i);
-    }
-    return *out_magnitude < end ? NUMBER_EXACT : NUMBER_ROUNDED;
+    bool has_fraction = divides && mantissa.whole % power != 0;
+    mantissa.whole /= divides ? power : 1;
+    const bool fits =
+        decimal_add(mantissa, divides ? 1 : power, out_magnitude, &has_fraction);
+    const bool has_all_digits = divides || exponent <= mantissa.fraction.bytes;
+    const uint64_t end = has_all_digits ? DOUBLE_END : UNROUNDED_END;
+    return has_fraction                   ? NUMBER_INVALID
+           : fits && *out_magnitude < end ? NUMBER_EXACT
+                                          : NUMBER_ROUNDED;
 }
 
 enum number_form number_parse(struct cs_view text, struct number *out)
 {
-    const struct parts parts = split(text);
+    struct parts parts;
+    uint64_t whole = 0;
+    const bool is_valid = split(text, &parts) && text_parse_u64(parts.whole, &whole);
     *out = (struct number){.is_negative = parts.is_negative};
-    if (parts.bytes == 0 || parts.bytes != text.bytes) {
-        return NUMBER_INVALID;
+    if (is_valid && parts.fraction.bytes + parts.exponent.bytes > 0) {
+        return convert_double(&parts, (struct decimal){whole, parts.fraction},
+                              &out->magnitude);
     }
-    if (parts.fraction.bytes > 0 || parts.exponent.bytes > 0) {
-        return convert_double(&parts, &out->magnitude);
-    }
-    return text_parse_u64(parts.whole, &out->magnitude) ? NUMBER_EXACT : NUMBER_INVALID;
+    out->magnitude = whole;
+    return is_valid ? NUMBER_EXACT : NUMBER_INVALID;
 }
