@@ -5,9 +5,9 @@
 #include "base/limits.h"
 #include "base/offset.h"
 #include "base/size.h"
+#include "base/text.h"
 #include "config/address.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,11 +31,7 @@ static bool refuse(const struct parser *parser, const char *value, const char *r
 
 static bool read_number(const char *text, uint64_t max, uint64_t *out_number)
 {
-    char *end = NULL;
-    errno = 0;
-    *out_number = strtoull(text, &end, 10);
-    return errno == 0 && end != text && *end == '\0' && text[0] != '-' &&
-           *out_number <= max;
+    return text_parse_u64(view_of_text(text), out_number) && *out_number <= max;
 }
 
 /* 250ms, 1.5s, 2m30s; a bare number is seconds. */
@@ -71,17 +67,14 @@ static bool read_endpoint(struct parser *parser, const char *text)
     bool is_https = strncmp(text, "https://", 8) == 0;
     bool is_known = is_tcp || is_https || strncmp(text, "http://", 7) == 0;
     const char *host = is_known ? strstr(text, "//") + 2 : text;
-    const char *colon = is_known ? strrchr(host, ':') : NULL;
-    uint64_t port = 0;
-    if (colon == NULL || colon == host || colon - host >= PLAN_ADDRESS_BYTES ||
-        !read_number(colon + 1, UINT16_MAX, &port) || port == 0) {
-        return refuse(
-            parser, text,
-            "expected tcp://HOST:PORT or http://HOST:PORT, or https:// for TLS");
-    }
+    const int host_bytes = address_split(host).host_bytes;
     struct address address = {0};
     struct error why = {0};
-    if (!address_read("", host, &address, &why)) {
+    if (!is_known || host_bytes >= PLAN_ADDRESS_BYTES ||
+        !address_read("", host, &address, &why)) {
+        error_add(&why,
+                  "%sexpected tcp://HOST:PORT or http://HOST:PORT, or https:// for TLS",
+                  why.text[0] != '\0' ? "; " : "");
         return refuse(parser, text, why.text);
     }
     if (plan->endpoint_count == PLAN_ENDPOINTS_MAX) {
@@ -95,13 +88,12 @@ static bool read_endpoint(struct parser *parser, const char *text)
     }
     plan->is_https = is_https;
     struct plan_endpoint *endpoint = &plan->endpoints[plan->endpoint_count++];
-    memcpy(endpoint->host, host, (size_t)(colon - host));
-    endpoint->host[colon - host] = '\0';
-    endpoint->port = (uint16_t)port;
+    (void)snprintf(endpoint->host, sizeof endpoint->host, "%.*s", host_bytes, host);
+    endpoint->port = (uint16_t)address.port;
     // The authority omits a default port, because HAProxy compares the whole field.
-    bool is_default_port = port == (is_https ? 443 : 80);
+    bool is_default_port = address.port == (is_https ? 443 : 80);
     (void)snprintf(endpoint->authority, sizeof endpoint->authority,
-                   is_default_port ? "%.*s" : "%.*s:%u", (int)(colon - host), host,
+                   is_default_port ? "%.*s" : "%.*s:%u", host_bytes, host,
                    (unsigned)endpoint->port);
     parser->endpoint_protocol = protocol;
     return true;

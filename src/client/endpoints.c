@@ -57,8 +57,9 @@ static bool is_malformed(const char *text, size_t bytes)
         return true;
     }
     memcpy(copy, text, bytes);
-    const char *colon = strrchr(copy + 6, ':');
-    return colon == NULL || colon == copy + 6 || !port_parse(colon + 1, &port, &ignored);
+    const struct address_parts parts = address_split(copy + 6);
+    return parts.host_bytes == 0 || parts.port == NULL ||
+           !port_parse(parts.port, &port, &ignored);
 }
 
 bool endpoints_parse(const char *text,

@@ -46,8 +46,10 @@ static bool ipv6_parse(const char *text, size_t bytes, struct in6_addr *out_ip)
 }
 
 // Parses [address]:port.
-static bool
-bracketed_read(const char *text, struct address *out_address, struct error *out_error)
+static bool bracketed_read(const char *text,
+                           bool needs_port,
+                           struct address *out_address,
+                           struct error *out_error)
 {
     const char *host = text + 1;
     size_t bytes = strcspn(host, "]");
@@ -68,6 +70,9 @@ bracketed_read(const char *text, struct address *out_address, struct error *out_
     if (IN6_IS_ADDR_MULTICAST(&out_address->ip)) {
         return error_set(out_error, "its host [%.*s] is a multicast address", shown,
                          host);
+    }
+    if (host[bytes + 1] == '\0' && !needs_port) {
+        return true;
     }
     if (host[bytes + 1] != ':') {
         return error_set(out_error, "it has no port after the closing bracket");
@@ -129,29 +134,48 @@ host_read(const char *host, struct address *out_address, struct error *out_error
 }
 
 // Parses host:port, where the host is an IPv4 address or a name.
-static bool
-plain_read(const char *text, struct address *out_address, struct error *out_error)
+static bool plain_read(const char *text,
+                       bool needs_port,
+                       struct address *out_address,
+                       struct error *out_error)
 {
     const char *colon = strrchr(text, ':');
     if (strchr(text, '@') != NULL) {
         return error_set(out_error, "an address cannot have a user or a password");
     }
-    if (colon == NULL) {
+    if (text[0] == '\0' && !needs_port) {
+        return error_set(out_error, "it has no host");
+    }
+    if (colon == NULL && needs_port) {
         bool is_number = text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
         return error_set(out_error, "it has no %s", is_number ? "host" : "port");
     }
     if (colon != strchr(text, ':') && strstr(text, "://") == NULL) {
         return refuse_unbracketed(text, out_error);
     }
-    size_t host_bytes = (size_t)(colon - text);
+    size_t host_bytes = colon != NULL ? (size_t)(colon - text) : strlen(text);
     if (host_bytes == 0 || host_bytes >= ADDRESS_NAME_BYTES) {
         return error_set(out_error, "its host has %zu characters, not 1 to %d",
                          host_bytes, ADDRESS_NAME_BYTES - 1);
     }
     char host[ADDRESS_NAME_BYTES] = "";
     memcpy(host, text, host_bytes);
-    return port_parse(colon + 1, &out_address->port, out_error) &&
+    return (colon == NULL || port_parse(colon + 1, &out_address->port, out_error)) &&
            host_read(host, out_address, out_error);
+}
+
+static bool any_read(const char *text,
+                     bool needs_port,
+                     struct address *out_address,
+                     struct error *out_error)
+{
+    struct address address = {};
+    bool is_read = text[0] == '[' ? bracketed_read(text, needs_port, &address, out_error)
+                                  : plain_read(text, needs_port, &address, out_error);
+    if (is_read) {
+        *out_address = address;
+    }
+    return is_read;
 }
 
 bool address_read(const char *prefix,
@@ -163,14 +187,28 @@ bool address_read(const char *prefix,
     if (strncasecmp(text, prefix, prefix_bytes) != 0) {
         return error_set(out_error, "it does not begin with %s", prefix);
     }
-    text += prefix_bytes;
-    struct address address = {0};
-    bool is_read = text[0] == '[' ? bracketed_read(text, &address, out_error)
-                                  : plain_read(text, &address, out_error);
-    if (is_read) {
-        *out_address = address;
+    return any_read(text + prefix_bytes, true, out_address, out_error);
+}
+
+bool address_read_host(const char *text,
+                       uint32_t default_port,
+                       struct address *out_address,
+                       struct error *out_error)
+{
+    if (!any_read(text, false, out_address, out_error)) {
+        return false;
     }
-    return is_read;
+    out_address->port = out_address->port != 0 ? out_address->port : default_port;
+    return true;
+}
+
+struct address_parts address_split(const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    if (colon == NULL || strchr(colon, ']') != NULL) {
+        return (struct address_parts){.host_bytes = (int)strlen(text)};
+    }
+    return (struct address_parts){.host_bytes = (int)(colon - text), .port = colon + 1};
 }
 
 /* Only for a text that has been validated, as in the settings: a failure is a bug, and aborts. */
@@ -275,19 +313,17 @@ struct address address_of_socket(const struct sockaddr *from)
 
 bool port_parse(const char *text, uint32_t *out_port, struct error *out_error)
 {
-    uint32_t port = 0;
+    uint64_t port = 0;
     size_t digits = strspn(text, "0123456789");
     if (digits == 0 || text[digits] != '\0') {
         return error_set(out_error, "its port is not a number"); // it may be a password
     }
-    for (size_t i = 0; i < digits && port <= ADDRESS_PORT_MAX; i++) {
-        port = port * 10 + (uint32_t)(text[i] - '0');
-    }
-    if (port < 1 || port > ADDRESS_PORT_MAX) {
+    if (!text_parse_u64(view_of(text, digits), &port) || port < 1 ||
+        port > ADDRESS_PORT_MAX) {
         return error_set(out_error, "its port %.16s is not between 1 and %d", text,
                          ADDRESS_PORT_MAX);
     }
-    *out_port = port;
+    *out_port = (uint32_t)port;
     return true;
 }
 

@@ -52,7 +52,21 @@ bool address_read(const char *prefix,
                   struct address *out_address,
                   struct error *out_error);
 
-/* The same for a text that has been validated. Aborts if it is invalid. */
+/* Parses host or host:port. `default_port` may be 0. */
+bool address_read_host(const char *text,
+                       uint32_t default_port,
+                       struct address *out_address,
+                       struct error *out_error);
+
+struct address_parts {
+    int host_bytes;   // from the start of the text, with brackets
+    const char *port; // within the text; NULL: it has none
+};
+
+/* Finds the parts of host or host:port as they are written, and validates neither. */
+struct address_parts address_split(const char *text);
+
+/* Like address_read(), for a text that has been validated. Aborts if it is invalid. */
 struct address address_of_text(const char *prefix, const char *text);
 /* False also if the text is invalid. */
 bool address_text_is_loopback(const char *prefix, const char *text);

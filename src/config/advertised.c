@@ -30,7 +30,7 @@ bool advertised_read(struct cs_view text, struct advertised *out, struct error *
     if (text.bytes > 0 && text.data[text.bytes - 1] == '/') {
         text.bytes--;
     }
-    if (text.bytes == 0 || text.bytes + sizeof ":1" > sizeof written ||
+    if (text.bytes == 0 || text.bytes >= sizeof written ||
         memchr(text.data, '\0', text.bytes) != NULL) {
         return error_set(out_error, "it has no host, or one that is too long");
     }
@@ -44,19 +44,16 @@ bool advertised_read(struct cs_view text, struct advertised *out, struct error *
     if (strspn(written, "0123456789") == text.bytes) {
         return error_set(out_error, "it has no host");
     }
-    bool has_port = strchr(written, ':') != NULL && written[text.bytes - 1] != ']';
-    if (!has_port) {
-        memcpy(written + text.bytes, ":1", sizeof ":1");
-    }
-    if (!address_read("", written, &address, out_error)) {
+    if (!address_read_host(written, 0, &address, out_error)) {
         return false;
     }
-    if (strncasecmp(written, "localhost:", strlen("localhost:")) != 0) {
+    if (!text_equals_any_case(view_of(written, (size_t)address_split(written).host_bytes),
+                              "localhost")) {
         address_format("", &address, written, sizeof written);
     }
-    (void)snprintf(out->host, sizeof out->host, "%.*s",
-                   (int)(strrchr(written, ':') - written), written);
-    out->port = has_port ? address.port : 0;
+    (void)snprintf(out->host, sizeof out->host, "%.*s", address_split(written).host_bytes,
+                   written);
+    out->port = address.port;
     out->is_loopback = address_is_loopback(&address) || is_localhost(out->host);
     out->is_name = address.name[0] != '\0' && !out->is_loopback;
     out->is_any = address_is_any(&address);

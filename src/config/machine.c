@@ -169,7 +169,7 @@ static void add_host_of(struct settings *settings, const char *prefix, const cha
     struct error unused;
     if (address_read(prefix, text, &address, &unused) && !address_is_any(&address)) {
         const char *host = text + strlen(prefix);
-        add_host(settings, view_of(host, (size_t)(strrchr(host, ':') - host)));
+        add_host(settings, view_of(host, (size_t)address_split(host).host_bytes));
     }
 }
 

@@ -41,17 +41,12 @@ static void normalize(char *host)
 
 static bool read_host(const char *text, struct address *out_host, struct error *out_error)
 {
-    char whole[ENTRY_BYTES + sizeof ":1"];
-    const char *colon = strrchr(text, ':');
-    bool has_port = colon != NULL && strchr(colon, ']') == NULL;
-    (void)snprintf(whole, sizeof whole, "%s%s", text, has_port ? "" : ":1");
     if (strstr(text, "://") != NULL) {
         return error_set(out_error, "it is a URL");
     }
-    if (!address_read("", whole, out_host, out_error)) {
+    if (!address_read_host(text, 0, out_host, out_error)) {
         return false;
     }
-    out_host->port = has_port ? out_host->port : 0;
     normalize(out_host->name);
     return !address_is_any(out_host) ||
            error_set(out_error, "the other nodes cannot connect to that address");

@@ -2,28 +2,25 @@
 
 #include "base/check.h"
 #include "base/plain_files.h"
-#include "base/text.h"
+#include "config/address.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stddef.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-enum {
-    HOST_BYTES = 64,
-    BACKLOG = 4096,
-};
+enum { BACKLOG = 4096 };
 
 union endpoint {
     struct sockaddr any;
-    struct sockaddr_in ipv4;
-    struct sockaddr_in6 ipv6;
     struct sockaddr_un local;
+    struct sockaddr_storage storage;
 };
 
 struct names { // of the setting, for errors
@@ -31,50 +28,31 @@ struct names { // of the setting, for errors
     const char *of_host;
 };
 
-static uint32_t port_of(const union endpoint *endpoint)
+// Unlike the settings, this accepts port 0, and no name.
+static bool read_numeric(const char *text, struct address *out)
 {
-    return ntohs(endpoint->any.sa_family == AF_INET ? endpoint->ipv4.sin_port
-                                                    : endpoint->ipv6.sin6_port);
-}
-
-// Unlike the settings, this accepts port 0.
-static bool
-parse_address(const char *address, char out_host[HOST_BYTES], union endpoint *out)
-{
-    const char *colon = strrchr(address, ':');
-    uint64_t port = 0;
-    if (colon == NULL || !text_parse_u64(view_of_text(colon + 1), &port) ||
-        port > UINT16_MAX || colon - address >= HOST_BYTES) {
-        return false;
-    }
-    bool is_ipv6 = address[0] == '[' && colon[-1] == ']';
-    size_t bracket = is_ipv6 ? 1 : 0;
-    size_t bytes = (size_t)(colon - address) - 2 * bracket;
-    memcpy(out_host, address + bracket, bytes);
-    out_host[bytes] = '\0';
-    if (is_ipv6) {
-        out->ipv6 = (struct sockaddr_in6){.sin6_family = AF_INET6,
-                                          .sin6_port = htons((uint16_t)port)};
-        return inet_pton(AF_INET6, out_host, &out->ipv6.sin6_addr) == 1;
-    }
-    out->ipv4 =
-        (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-    return inet_pton(AF_INET, out_host, &out->ipv4.sin_addr) == 1;
+    const struct address_parts parts = address_split(text);
+    char host[ADDRESS_TEXT_BYTES];
+    struct error unused;
+    (void)snprintf(host, sizeof host, "%.*s", parts.host_bytes, text);
+    const bool is_any_port = parts.port != NULL && strcmp(parts.port, "0") == 0;
+    return (is_any_port ? address_read_host(host, 0, out, &unused)
+                        : address_read("", text, out, &unused)) &&
+           out->name[0] == '\0';
 }
 
 // Accepted connections inherit the options.
-static bool bind_and_listen(int descriptor, const union endpoint *endpoint)
+static bool
+bind_and_listen(int descriptor, const union endpoint *endpoint, socklen_t bytes)
 {
     const int on = 1;
     const int off = 0;
-    socklen_t bytes = sizeof endpoint->ipv4;
     (void)setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     (void)setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
     // Without it, a reply can take 40 ms.
     (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     if (endpoint->any.sa_family == AF_INET6) {
         (void)setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-        bytes = sizeof endpoint->ipv6;
     }
     return bind(descriptor, &endpoint->any, bytes) == 0 &&
            listen(descriptor, BACKLOG) == 0;
@@ -82,12 +60,12 @@ static bool bind_and_listen(int descriptor, const union endpoint *endpoint)
 
 static bool explain(int error,
                     const char *address,
-                    const char *host,
                     uint32_t port,
                     struct names names,
                     struct error *out_error)
 {
     const char *setting = names.of_port;
+    const int bracket = address[0] == '[';
     switch (error) {
     case EADDRINUSE:
         return error_set(
@@ -101,8 +79,9 @@ static bool explain(int error,
     case EADDRNOTAVAIL:
     case EAFNOSUPPORT:
         return error_set(out_error,
-                         "%s is not an address of this machine: set %s to one that is",
-                         host, names.of_host);
+                         "%.*s is not an address of this machine: set %s to one that is",
+                         address_split(address).host_bytes - 2 * bracket,
+                         address + bracket, names.of_host);
     default:
         return error_set(out_error, "cannot serve HTTP at %s: %s", address,
                          files_strerror(error).text);
@@ -111,21 +90,22 @@ static bool explain(int error,
 
 static int open_socket(const char *address, struct names names, struct error *out_error)
 {
-    char host[HOST_BYTES];
+    struct address parsed;
     union endpoint endpoint;
-    if (!parse_address(address, host, &endpoint)) {
+    if (!read_numeric(address, &parsed)) {
         (void)error_set(out_error,
                         "cannot listen on %s: expected an IP address and a port, such as "
                         "127.0.0.1:3000 or [::1]:3000",
                         address);
         return -1;
     }
+    const socklen_t bytes = address_to_socket(&parsed, &endpoint.storage);
     int descriptor =
         socket(endpoint.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (descriptor >= 0 && bind_and_listen(descriptor, &endpoint)) {
+    if (descriptor >= 0 && bind_and_listen(descriptor, &endpoint, bytes)) {
         return descriptor;
     }
-    (void)explain(errno, address, host, port_of(&endpoint), names, out_error);
+    (void)explain(errno, address, parsed.port, names, out_error);
     if (descriptor >= 0) {
         (void)close(descriptor);
     }
@@ -197,7 +177,7 @@ int listen_open_unix(const char *path, const char *setting, struct error *out_er
 
 void listen_close(int socket)
 {
-    union endpoint endpoint = {.local = {0}};
+    union endpoint endpoint = {.storage = {}};
     socklen_t bytes = sizeof endpoint;
     if (getsockname(socket, &endpoint.any, &bytes) == 0 &&
         endpoint.any.sa_family == AF_UNIX && endpoint.local.sun_path[0] != '\0') {
@@ -208,8 +188,8 @@ void listen_close(int socket)
 
 uint32_t listen_port(int socket)
 {
-    union endpoint endpoint = {.ipv6 = {0}};
+    union endpoint endpoint = {.storage = {}};
     socklen_t bytes = sizeof endpoint;
     CHECK(getsockname(socket, &endpoint.any, &bytes) == 0);
-    return endpoint.any.sa_family == AF_UNIX ? 0 : port_of(&endpoint);
+    return endpoint.any.sa_family == AF_UNIX ? 0 : address_of_socket(&endpoint.any).port;
 }

@@ -44,7 +44,7 @@ static void a_url_without_a_port_has_that_of_its_scheme(void **state)
 static void a_malformed_url_fails_the_whole_list(void **state)
 {
     static const char *const ROWS[][2] = {
-        {"tcp://a:1,http://", "no port; expected http://HOST:PORT"},
+        {"tcp://a:1,http://", "no host; expected http://HOST:PORT"},
         {"http://a:", "port"},
         {"http://3000", "not an IPv4 address"},
         {"http://a:1/-/ui/", "\"http://a:1/...\": it has a path"},

@@ -33,17 +33,10 @@ bool url_is_https(const struct endpoint *endpoint)
                                       : has_scheme(endpoint, HTTPS);
 }
 
-/* `authority` is HOST or HOST:PORT, where the host may be an IPv6 address in brackets. */
-static bool has_port(const char *authority)
-{
-    const char *bracket = strchr(authority, ']');
-    return strchr(bracket != NULL ? bracket : authority, ':') != NULL;
-}
-
 bool url_lacks_port(const struct endpoint *endpoint)
 {
     const char *slashes = strstr(endpoint->name, "//");
-    return slashes != NULL && !has_port(slashes);
+    return slashes != NULL && address_split(slashes).port == NULL;
 }
 
 /* ---- errors ------------------------------------------------------------------------ */
@@ -339,11 +332,8 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
         return error_set(out_reason, "it has a path or a query; remove that");
     }
     memcpy(text, authority, bytes);
-    if (bytes > 0 && !has_port(text)) { // the same port as for curl and browsers
-        (void)snprintf(text + bytes, sizeof text - bytes, ":%s",
-                       url_is_https(endpoint) ? "443" : "80");
-    }
-    if (!address_read("", text, &endpoint->address, out_reason)) {
+    const uint32_t default_port = url_is_https(endpoint) ? 443 : 80; // as for curl
+    if (!address_read_host(text, default_port, &endpoint->address, out_reason)) {
         error_add(out_reason, "; expected %sHOST:PORT, such as %slocalhost:3000", scheme,
                   scheme);
         return false;
@@ -360,7 +350,7 @@ bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason)
     if (url_is_https(endpoint) || has_scheme(endpoint, HTTP)) {
         return read_url(endpoint, url_is_https(endpoint) ? HTTPS : HTTP, out_reason);
     }
-    if (url_lacks_scheme(endpoint) && has_port(endpoint->name)) {
+    if (url_lacks_scheme(endpoint) && address_split(endpoint->name).port != NULL) {
         return read_url(endpoint, "", out_reason);
     }
     return error_set(out_reason,

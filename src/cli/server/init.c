@@ -49,17 +49,10 @@ parse_host(const char *argument, struct address *out_address, struct error *out_
     const char *start = is_url ? scheme_end + 3 : argument;
     size_t all_bytes = strlen(start);
     int bytes = (int)(all_bytes - (all_bytes > 0 && start[all_bytes - 1] == '/'));
-    const char *colon = strrchr(start, ':');
-    bool is_bare_ipv6 = start[0] != '[' && colon != strchr(start, ':');
+    bool is_bare_ipv6 = start[0] != '[' && strchr(start, ':') != strrchr(start, ':');
     char text[LINE_BYTES] = "";
-    if (is_bare_ipv6) {
-        (void)snprintf(text, sizeof text, "[%.*s]:%d", bytes, start, MEMBERS_PORT_PRESET);
-    } else if (colon == NULL || strchr(colon, ']') != NULL) {
-        (void)snprintf(text, sizeof text, "%.*s:%d", bytes, start, MEMBERS_PORT_PRESET);
-    } else {
-        (void)snprintf(text, sizeof text, "%.*s", bytes, start);
-    }
-    if (!address_read("", text, out_address, out_error)) {
+    (void)snprintf(text, sizeof text, is_bare_ipv6 ? "[%.*s]" : "%.*s", bytes, start);
+    if (!address_read_host(text, MEMBERS_PORT_PRESET, out_address, out_error)) {
         return false;
     }
     if (address_is_any(out_address)) {
@@ -217,7 +210,7 @@ static void print_start(const struct plan *plan, size_t index)
     char host[ADDRESS_NAMED_TEXT_BYTES];
     address_format("", &plan->addresses[index], host, sizeof host);
     bool is_local = address_is_loopback(&plan->addresses[index]);
-    *strrchr(host, ':') = '\0';
+    host[address_split(host).host_bytes] = '\0';
     (void)printf("    %s server --config " CONFIG_FILE " --node n%zu %s%s\n",
                  hints_program(stdout), index + 1, is_local ? "&" : "   # on ",
                  is_local ? "" : host);
