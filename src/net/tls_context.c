@@ -4,6 +4,8 @@
 #include "net/tls_flags.h"
 
 #include <openssl/err.h>
+#include <stdio.h>
+#include <string.h>
 
 enum { CLIENT_CHAIN_BYTES_MAX = 32 * 1024, CLIENT_CHAIN_DEPTH_MAX = 6 };
 
@@ -38,17 +40,22 @@ void tls_context_offer_http2(SSL *ssl)
     CHECK(SSL_set_app_data(ssl, ssl) == 1); // any pointer marks it
 }
 
+void tls_context_set_groups(SSL_CTX *context, const char *groups)
+{
+    char list[64];
+    (void)snprintf(list, sizeof list, "X25519MLKEM768:%s", groups);
+    if (SSL_CTX_set1_groups_list(context, list) != 1) { // OpenSSL before 3.5: Debian 12
+        (void)SSL_CTX_set1_groups_list(context, strchr(list, ':') + 1);
+    }
+}
+
 static void set_policy(SSL_CTX *context)
 {
     if (SSL_CTX_get_min_proto_version(context) < TLS1_2_VERSION) {
         CHECK(SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1);
     }
     (void)SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
-    char newer_groups[] = "X25519MLKEM768:" GROUPS; // OpenSSL 3.5
-    if (SSL_CTX_set1_groups_list(context, newer_groups) != 1) {
-        char groups[] = GROUPS;
-        (void)SSL_CTX_set1_groups_list(context, groups);
-    }
+    tls_context_set_groups(context, GROUPS);
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
     // No session is resumed, because that skips the verification of the client's certificate.
     (void)SSL_CTX_set_options(context, SSL_OP_NO_TICKET);

@@ -27,6 +27,9 @@ int tls_context_verify(const SSL_CTX *context,
                        int64_t now_s,
                        int64_t *out_until_s);
 
+/* Offers these groups for the key exchange, after ML-KEM if OpenSSL has it. */
+void tls_context_set_groups(SSL_CTX *context, const char *groups);
+
 /* Adds h2 to the protocols of one connection. */
 void tls_context_offer_http2(SSL *ssl);
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "config/transport.h"
 #include "net/chains.h"
+#include "net/tls_context.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -239,10 +240,7 @@ void tls_flags_apply(SSL_CTX *context,
     struct error unused;
     CHECK(set_protocol(context, flags, &unused));
     // In TLS 1.2 the list also limits the curve of a client's key, and etcd takes P-521.
-    char newer_groups[] = "X25519MLKEM768:X25519:P-256:P-384:P-521"; // OpenSSL 3.5
-    if (SSL_CTX_set1_groups_list(context, newer_groups) != 1) {
-        (void)SSL_CTX_set1_groups_list(context, strchr(newer_groups, ':') + 1);
-    }
+    tls_context_set_groups(context, "X25519:P-256:P-384:P-521");
     if (transport_demands_certificate(settings)) {
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                            NULL);
