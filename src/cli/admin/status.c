@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/extremes.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/admin/member_rows.h"
@@ -30,6 +31,8 @@ const struct cli_option cli_status_options[] = {
     {0},
 };
 
+#define DUMP_FLAGS (JSON_COMPACT | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(15))
+
 struct source { // the node whose status is shown
     consens_client_t *client;
     struct etcd_url *url; // instead of the client, or NULL
@@ -38,121 +41,90 @@ struct source { // the node whose status is shown
 /* Returns the page as compact JSON, for free(). */
 static char *text_of(json_t *page)
 {
-    char *text =
-        json_dumps(page, JSON_COMPACT | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(15));
+    char *text = json_dumps(page, DUMP_FLAGS);
     json_decref(page);
     return text;
 }
 
 /* ---- as indented lines ---- */
 
-enum { STEP = 2, INDENT_MAX = 64 };
+enum { STEP = 2 };
 
 struct layout {
     struct cs_buffer *out;
-    int indent;
-    bool has_output;
-    bool is_line_open; // the current line is not empty
-    int inner_depth;   // inside an object printed on one line; 0: outside
+    bool is_ascii; // strings are escaped as text_of() does it, and not as a node does
 };
 
-static void put_char(struct layout *layout, char byte)
+/* A string keeps the escapes of JSON, so that it is safe on a terminal, but not its quotes. */
+static void put_scalar(struct layout layout, const json_t *value)
 {
-    for (int i = 0; !layout->is_line_open && i < layout->indent; i++) {
-        buffer_append(layout->out, " ", 1);
+    struct cs_buffer text = {};
+    if (json_is_string(value) && !layout.is_ascii) {
+        json_put_string(&(struct json){.out = &text}, NULL, in_json_view(value));
+    } else {
+        char *dumped = json_dumps(value, DUMP_FLAGS | JSON_ENCODE_ANY);
+        text_append(&text, dumped);
+        free(dumped);
     }
-    layout->is_line_open = true;
-    layout->has_output = true;
-    buffer_append(layout->out, &byte, 1);
+    const size_t quote = json_is_string(value) ? 1 : 0;
+    buffer_append(layout.out, text.data + quote, text.bytes - 2 * quote);
+    buffer_fini(&text);
 }
 
-static void end_line(struct layout *layout)
+// in_json_load() limits the depth. NOLINTBEGIN(misc-no-recursion)
+/* The parts of an object or an array, on one line: "log_bytes 41943040, later [1, {a 2}]". */
+static void put_parts(struct layout layout, json_t *whole)
 {
-    if (layout->is_line_open) {
-        buffer_append(layout->out, "\n", 1);
-        layout->is_line_open = false;
-    }
-}
-
-/* A nested object is printed on one line: "disk: log_bytes 41943040, saving false". */
-static void lay_out_inside(struct layout *layout, char byte)
-{
-    if (byte == '{' || byte == '[') {
-        layout->inner_depth++;
-    } else if (byte == '}' || byte == ']') {
-        layout->inner_depth--;
-    }
-    if (byte == ':') {
-        put_char(layout, ' ');
-    } else if ((unsigned char)byte > ' ' && layout->inner_depth > 0) {
-        put_char(layout, byte);
-    }
-    if (byte == ',') {
-        put_char(layout, ' ');
-    }
-}
-
-/* `{` and `[` indent by a step, `}` and `]` undo it, `,` ends the line. */
-static void lay_out(struct layout *layout, char byte)
-{
-    bool is_deeper = byte == '{' || byte == '[';
-    if (layout->inner_depth > 0) {
-        lay_out_inside(layout, byte);
-        return;
-    }
-    if (byte == '{' && layout->has_output) {
-        if (!layout->is_line_open) { // a list item
-            put_char(layout, '-');
-            put_char(layout, ' ');
+    void *at = json_object_iter(whole);
+    for (size_t i = 0; at != NULL || i < json_array_size(whole); i++) {
+        json_t *part = at != NULL ? json_object_iter_value(at) : json_array_get(whole, i);
+        text_append(layout.out, i > 0 ? ", " : "");
+        if (at != NULL) {
+            escape_append(layout.out, view_of_text(json_object_iter_key(at)));
+            text_append(layout.out, " ");
+            at = json_object_iter_next(whole, at);
         }
-        layout->inner_depth = 1;
-        return;
-    }
-    if (is_deeper || byte == '}' || byte == ']') {
-        end_line(layout);
-        int indent = layout->indent + (is_deeper ? STEP : -STEP);
-        layout->indent = indent < -STEP        ? -STEP
-                         : indent > INDENT_MAX ? INDENT_MAX
-                                               : indent;
-    } else if (byte == ',') {
-        end_line(layout);
-    } else if (byte == ':') {
-        put_char(layout, ':');
-        put_char(layout, ' ');
-    } else if ((unsigned char)byte > ' ') {
-        put_char(layout, byte);
-    }
-}
-
-/* The JSON is reformatted without being interpreted, so fields of later releases appear too. */
-static void lay_out_status(struct cs_view status, struct cs_buffer *out)
-{
-    struct layout layout = {.out = out, .indent = -STEP};
-    bool is_in_string = false;
-    for (size_t i = 0; i < status.bytes; i++) {
-        uint8_t byte = status.data[i];
-        bool is_escaped = is_in_string && byte == '\\' && i + 1 < status.bytes;
-        if (is_escaped) {
-            put_char(&layout, '\\');
-            byte = status.data[++i];
-        } else if (byte == '"') {
-            is_in_string = !is_in_string;
-            continue;
-        }
-        if (!is_in_string) {
-            lay_out(&layout, (char)byte);
+        if (json_is_object(part) || json_is_array(part)) {
+            text_append(layout.out, json_is_object(part) ? "{" : "[");
+            put_parts(layout, part);
+            text_append(layout.out, json_is_object(part) ? "}" : "]");
         } else {
-            put_char(&layout, byte < 0x20 || byte == 0x7f ? '?' : (char)byte);
+            put_scalar(layout, part);
         }
     }
-    end_line(&layout);
 }
 
-/* People read pipes too. Without its endpoints, advice would act on another cluster. */
-static void print_status(struct cs_view status)
+/* Ends the line with the value. The items of an array follow on lines of their own. */
+static void put_value(struct layout layout, json_t *value, int indent)
+{
+    if (json_is_object(value)) {
+        put_parts(layout, value);
+    } else if (!json_is_array(value)) {
+        put_scalar(layout, value);
+    }
+    text_append(layout.out, "\n");
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        json_t *item = json_array_get(value, i);
+        text_format(layout.out, "%*s%s", indent + STEP, "",
+                    json_is_object(item) ? "- " : "");
+        put_value(layout, item, indent + STEP);
+    }
+}
+// NOLINTEND(misc-no-recursion)
+
+/*
+ * Prints all fields, also those of later releases. People read pipes too, and without its
+ * endpoints, advice would act on another cluster.
+ */
+static void print_status(json_t *status, bool is_ascii)
 {
     struct cs_buffer lines = {0};
-    lay_out_status(status, &lines);
+    for (void *at = json_object_iter(status); at != NULL;
+         at = json_object_iter_next(status, at)) {
+        escape_append(&lines, view_of_text(json_object_iter_key(at)));
+        text_append(&lines, ": ");
+        put_value((struct layout){&lines, is_ascii}, json_object_iter_value(at), 0);
+    }
     buffer_append(&lines, "", 1);
     const char *line = (const char *)lines.data;
     while (*line != '\0') {
@@ -321,11 +293,9 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
 }
 
 /* The summary, the table and the warnings, and then the other fields or a footer. */
-static void print_overview(const struct remote *remote,
-                           struct source source,
-                           const struct consens_answer *answer)
+static void
+print_overview(const struct remote *remote, struct source source, json_t *status)
 {
-    json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     const struct winsize size = terminal_size(stdout);
     struct screen screen = {.columns = size.ws_col,
                             .rows = remote->shows_all ? SIZE_MAX : size.ws_row};
@@ -353,24 +323,18 @@ static void print_overview(const struct remote *remote,
         (void)json_object_del(status, "summary");
         (void)json_object_del(status, "warnings");
         (void)json_object_del(status, "findings");
-        char *rest = text_of(json_incref(status)); // in ASCII, and thus without controls
-        print_status(view_of_text(rest));
-        free(rest);
+        print_status(status, true);
     }
-    json_decref(status);
 }
 
 /*
  * Checks that the status is that of the member in --node. From another machine or network, an
  * advertised address may lead to another node.
  */
-static bool is_from_named(const struct remote *remote,
-                          const struct consens_answer *answer)
+static bool is_from_named(const struct remote *remote, const json_t *status)
 {
-    json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     bool is_named =
         view_is_text(in_json_view(json_object_get(status, "node")), remote->node);
-    json_decref(status);
     if (!is_named) {
         log_message("consens status: another node responds at the address that %s "
                     "advertises. Give its address with --endpoints, and omit --node",
@@ -383,17 +347,22 @@ static int print(const struct remote *remote,
                  struct source source,
                  const struct consens_answer *answer)
 {
-    if (remote->node != NULL && !is_from_named(remote, answer)) {
-        return CLI_NOT_APPLIED;
-    }
-    if (remote->is_json) {
+    json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
+    int code = CLI_OK;
+    if (remote->node != NULL && !is_from_named(remote, status)) {
+        code = CLI_NOT_APPLIED;
+    } else if (remote->is_json) {
         remote_print_line(remote, answer);
+    } else if (!json_is_object(status)) {
+        log_message("consens status: the status is malformed; --json shows it");
+        code = CLI_NOT_APPLIED;
     } else if (terminal_is(stdout)) {
-        print_overview(remote, source, answer);
+        print_overview(remote, source, status);
     } else {
-        print_status(view_of(answer->value, answer->value_bytes));
+        print_status(status, source.url != NULL);
     }
-    return console_flush(CLI_OK);
+    json_decref(status);
+    return console_flush(code);
 }
 
 /* A terminal's table is requested with the same client, so that it is from the same node. */
