@@ -2,16 +2,20 @@
  * http.c - the driver for HTTP/1.1. Each client has its own connection, and each thread one epoll
  * instance. After a connection breaks, the client's next request goes to the next endpoint.
  */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): ppoll
 #include "loadtest/drivers/http.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "loadtest/drivers/tls.h"
 #include "loadtest/now.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -300,9 +304,13 @@ static void http_wait(void *state, uint64_t until_ns)
     struct epoll_event events[EVENTS_MAX];
     uint64_t now = now_ns();
     uint64_t left_ns = until_ns > now ? until_ns - now : 0;
-    const struct timespec left = {.tv_sec = (time_t)(left_ns / NS_PER_S),
-                                  .tv_nsec = (long)(left_ns % NS_PER_S)};
-    int count = epoll_pwait2(http->epoll, events, EVENTS_MAX, &left, NULL);
+    if (left_ns > 0 && left_ns < NS_PER_MS) { // epoll_wait() counts whole milliseconds
+        struct pollfd polled = {.fd = http->epoll, .events = POLLIN};
+        (void)ppoll(&polled, 1, &(struct timespec){.tv_nsec = (long)left_ns}, NULL);
+    }
+    int count = epoll_wait(http->epoll, events, EVENTS_MAX,
+                           (int)smaller(left_ns / NS_PER_MS, INT_MAX));
+    CHECK(count >= 0 || errno == EINTR);
     for (int i = 0; i < count; i++) {
         handle_events(http, events[i].data.ptr, events[i].events);
     }

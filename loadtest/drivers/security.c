@@ -44,18 +44,16 @@ static void set_token(struct plan *plan, const struct token *token)
 
 /* ---- an existing cluster ----------------------------------------------------------- */
 
-static bool read_token_file(const char *path,
-                            char out[ENVIRONMENT_TEXT_BYTES],
-                            struct error *out_error)
+static bool read_token_file(const char *path, struct token *out, struct error *out_error)
 {
-    FILE *file = fopen(path, "r");
-    if (file == NULL) { // the name is not shown: it may be a token
-        return error_set(out_error, "cannot read --token-file: %s",
-                         files_strerror(errno).text);
-    }
-    out[fread(out, 1, ENVIRONMENT_TEXT_BYTES - 1, file)] = '\0';
-    (void)fclose(file);
-    return true;
+    struct cs_buffer text = {};
+    int error = files_load(path, 0, ENVIRONMENT_TEXT_BYTES, &text);
+    // The name is not shown: it may be a token.
+    bool is_read = error == 0 ? token_parse(view_of_buffer(&text), out, out_error)
+                              : error_set(out_error, "cannot read --token-file: %s",
+                                          files_strerror(error).text);
+    buffer_fini(&text);
+    return is_read;
 }
 
 /* libconsens tries the server keys in turn, and explains a refusal. */
@@ -95,14 +93,11 @@ bool security_load(struct plan *plan, struct error *out_error)
     const char *ca_file = plan->ca_file != NULL || !reads_variables
                               ? plan->ca_file
                               : environment_read("CONSENS_CA", texts[1]);
-    if (plan->token_file != NULL) {
-        text = texts[0];
-        if (!read_token_file(plan->token_file, texts[0], out_error)) {
-            return false;
-        }
-    }
-    if (text != NULL) {
-        if (!token_parse(view_of_text(text), &token, out_error)) {
+    const bool has_token = plan->token_file != NULL || text != NULL;
+    if (has_token) {
+        if (plan->token_file != NULL
+                ? !read_token_file(plan->token_file, &token, out_error)
+                : !token_parse(view_of_text(text), &token, out_error)) {
             return false;
         }
         set_token(plan, &token);
@@ -110,14 +105,14 @@ bool security_load(struct plan *plan, struct error *out_error)
     if (plan->is_https) {
         return open_tls(plan, ca_file, out_error);
     }
-    if (text == NULL && ca_file == NULL) {
+    if (!has_token && ca_file == NULL) {
         return true;
     }
     if (plan->protocol != PLAN_ZEROMQ) {
         return error_set(out_error, "a token or a CA file needs https:// endpoints");
     }
-    return text != NULL ? find_server_key(plan, ca_file, out_error)
-                        : error_set(out_error, "a CA file is given, but no token");
+    return has_token ? find_server_key(plan, ca_file, out_error)
+                     : error_set(out_error, "a CA file is given, but no token");
 }
 
 /* ---- a local cluster --------------------------------------------------------------- */

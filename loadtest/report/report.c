@@ -1,6 +1,8 @@
 #include "loadtest/report/report.h"
 
 #include "base/check.h"
+#include "base/json.h"
+#include "base/text.h"
 #include "loadtest/now.h"
 #include "loadtest/report/verdict.h"
 
@@ -217,133 +219,137 @@ void report_print_text(FILE *out, const struct report *report)
 
 /* ---- JSON -------------------------------------------------------------------------- */
 
-/* Also escapes '<', so that the JSON is safe inside a script element. */
-static void put_string(FILE *out, const char *text)
+static void put_fixed(struct json *json, const char *name, int decimals, double number)
 {
-    (void)fputc('"', out);
-    for (; *text != '\0'; text++) {
-        unsigned char byte = (unsigned char)*text;
-        if (byte < 0x20 || byte == '"' || byte == '\\' || byte == '<') {
-            (void)fprintf(out, "\\u%04x", byte);
-        } else {
-            (void)fputc(byte, out);
-        }
-    }
-    (void)fputc('"', out);
+    json_put_raw(json, name, view_of_text(""));
+    text_format(json->out, "%.*f", decimals, number);
 }
 
-static void put_verdict(FILE *out, const struct report *report)
+static void put_us(struct json *json, const char *name, uint64_t ns)
+{
+    put_fixed(json, name, 1, to_us(ns));
+}
+
+static void put_verdict(struct json *json, const struct report *report)
 {
     struct verdict verdict;
     verdict_init(&verdict, report);
-    (void)fprintf(out, "\"verdict\":{\"linearizable\":%s,\"check\":\"%s\",\"reason\":",
-                  report->check == HISTORY_PASSED     ? "true"
-                  : report->check == HISTORY_VIOLATED ? "false"
-                                                      : "null",
-                  verdict.check);
-    put_string(out, verdict.reason);
-    (void)fprintf(out, ",\"ran_as_asked\":%s,\"warnings\":[",
-                  verdict.warning_count == 0 ? "true" : "false");
-    for (uint32_t i = 0; i < verdict.warning_count; i++) {
-        (void)fprintf(out, "%s{\"kind\":\"%s\",\"text\":", i > 0 ? "," : "",
-                      verdict.warnings[i].kind);
-        put_string(out, verdict.warnings[i].text);
-        (void)fputs("}", out);
+    json_open_object(json, "verdict");
+    if (report->check == HISTORY_PASSED || report->check == HISTORY_VIOLATED) {
+        json_put_bool(json, "linearizable", report->check == HISTORY_PASSED);
+    } else {
+        json_put_null(json, "linearizable");
     }
-    (void)fputs("],\"details\":", out);
-    put_string(out, report->check_details == NULL ? "" : report->check_details);
-    (void)fputs("},", out);
+    json_put_text(json, "check", verdict.check);
+    json_put_text(json, "reason", verdict.reason);
+    json_put_bool(json, "ran_as_asked", verdict.warning_count == 0);
+    json_open_array(json, "warnings");
+    for (uint32_t i = 0; i < verdict.warning_count; i++) {
+        json_open_object(json, NULL);
+        json_put_text(json, "kind", verdict.warnings[i].kind);
+        json_put_text(json, "text", verdict.warnings[i].text);
+        json_close_object(json);
+    }
+    json_close_array(json);
+    json_put_string(json, "details", view_of_text(report->check_details));
+    json_close_object(json);
 }
 
-static void put_plan(FILE *out, const struct report *report)
+static void put_plan(struct json *json, const struct report *report)
 {
     const struct plan *plan = report->plan;
-    (void)fputs("\"label\":", out);
-    put_string(out, plan->label);
-    (void)fprintf(out,
-                  ",\"started\":%" PRIu64 ",\"protocol\":\"%s\",\"endpoints\":%u,"
-                  "\"local_nodes\":%u,\"rate\":%" PRIu64 ",\"clients\":%u,\"batch\":%u,"
-                  "\"threads\":%u,\"warmup_ms\":%" PRIu64 ",\"duration_ms\":%" PRIu64
-                  ",\"timeout_ms\":%" PRIu64 ",\"value_bytes\":[%u,%u],\"keys\":%" PRIu64
-                  ",\"zipf\":%.3f,\"seed\":%" PRIu64 ",\"mix\":{",
-                  report->started_s, plan_protocol_name(plan->protocol),
-                  plan->endpoint_count, plan->local_nodes, plan->rate, plan->clients,
-                  plan->batch, plan->threads, plan->warmup_ms, plan->duration_ms,
-                  plan->timeout_ms, plan->value_bytes_min, plan->value_bytes_max,
-                  plan->key_count, plan->zipf_exponent, plan->seed);
-    const char *comma = "";
+    json_put_text(json, "label", plan->label);
+    json_put_u64(json, "started", report->started_s);
+    json_put_text(json, "protocol", plan_protocol_name(plan->protocol));
+    json_put_u64(json, "endpoints", plan->endpoint_count);
+    json_put_u64(json, "local_nodes", plan->local_nodes);
+    json_put_u64(json, "rate", plan->rate);
+    json_put_u64(json, "clients", plan->clients);
+    json_put_u64(json, "batch", plan->batch);
+    json_put_u64(json, "threads", plan->threads);
+    json_put_u64(json, "warmup_ms", plan->warmup_ms);
+    json_put_u64(json, "duration_ms", plan->duration_ms);
+    json_put_u64(json, "timeout_ms", plan->timeout_ms);
+    json_open_array(json, "value_bytes");
+    json_put_u64(json, NULL, plan->value_bytes_min);
+    json_put_u64(json, NULL, plan->value_bytes_max);
+    json_close_array(json);
+    json_put_u64(json, "keys", plan->key_count);
+    put_fixed(json, "zipf", 3, plan->zipf_exponent);
+    json_put_u64(json, "seed", plan->seed);
+    json_open_object(json, "mix");
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         if (plan->mix[i] > 0) {
-            (void)fprintf(out, "%s\"%s\":%u", comma, operation_kind_name(i),
-                          plan->mix[i]);
-            comma = ",";
+            json_put_u64(json, operation_kind_name(i), plan->mix[i]);
         }
     }
-    (void)fputs("}", out);
+    json_close_object(json);
 }
 
-/* Prints [percentile, latency] points, four for each halving of the tail, to suit a log axis. */
-static void put_curve(FILE *out, const struct histogram *latency)
+/* Puts [percentile, latency] points, four for each halving of the tail, to suit a log axis. */
+static void put_curve(struct json *json, const struct histogram *latency)
 {
     double left = 100;
-    (void)fputs(",\"curve\":[", out);
+    json_open_array(json, "curve");
     for (uint64_t total = 2 * histogram_total(latency); total > 1 && left > 0.0005;
          total /= 2) {
         for (int i = 0; i < 4; i++) {
             double percent = 100 - left * (1 - 0.125 * i);
-            (void)fprintf(out, "%s[%.5f,%.1f]", left < 100 || i > 0 ? "," : "", percent,
-                          to_us(histogram_percentile(latency, percent)));
+            json_open_array(json, NULL);
+            put_fixed(json, NULL, 5, percent);
+            put_us(json, NULL, histogram_percentile(latency, percent));
+            json_close_array(json);
         }
         left /= 2;
     }
-    (void)fputs("]", out);
+    json_close_array(json);
 }
 
-static void put_latency(FILE *out, const char *name, const struct histogram *latency)
+static void
+put_latency(struct json *json, const char *name, const struct histogram *latency)
 {
-    (void)fprintf(out, "\"%s\":{\"count\":%" PRIu64 ",\"mean_us\":%.1f", name,
-                  histogram_total(latency), histogram_mean(latency) / 1e3);
+    json_open_object(json, name);
+    json_put_u64(json, "count", histogram_total(latency));
+    put_fixed(json, "mean_us", 1, histogram_mean(latency) / 1e3);
     for (size_t i = 0; i < PERCENT_COUNT; i++) {
-        (void)fprintf(out, ",\"p%g_us\":%.1f", percents[i],
-                      to_us(histogram_percentile(latency, percents[i])));
+        char key[32];
+        (void)snprintf(key, sizeof key, "p%g_us", percents[i]);
+        put_us(json, key, histogram_percentile(latency, percents[i]));
     }
-    (void)fprintf(out, ",\"max_us\":%.1f", to_us(histogram_max(latency)));
-    put_curve(out, latency);
-    (void)fputs("}", out);
+    put_us(json, "max_us", histogram_max(latency));
+    put_curve(json, latency);
+    json_close_object(json);
 }
 
-static void put_latencies(FILE *out, const struct worker_counts *counts)
+static void put_latencies(struct json *json, const struct worker_counts *counts)
 {
-    (void)fputs(",\"latency\":{", out);
-    put_latency(out, "all", counts->all);
+    json_open_object(json, "latency");
+    put_latency(json, "all", counts->all);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         if (counts->latency[i] != NULL) {
-            (void)fputs(",", out);
-            put_latency(out, operation_kind_name(i), counts->latency[i]);
+            put_latency(json, operation_kind_name(i), counts->latency[i]);
         }
     }
-    (void)fputs("},", out);
-    put_latency(out, "refusals", counts->refusals);
-    (void)fprintf(out, ",\"completed_with_warmup\":%" PRIu64 ",\"results\":{",
-                  atomic_load(&counts->completed));
-    const char *comma = "";
+    json_close_object(json);
+    put_latency(json, "refusals", counts->refusals);
+    json_put_u64(json, "completed_with_warmup", atomic_load(&counts->completed));
+    json_open_object(json, "results");
     for (uint32_t i = 0; i < DRIVER_RESULTS; i++) {
         uint64_t count = atomic_load(&counts->results[i]);
         if (count > 0) {
-            (void)fprintf(out, "%s\"%s\":%" PRIu64, comma, driver_result_name(i), count);
-            comma = ",";
+            json_put_u64(json, driver_result_name(i), count);
         }
     }
-    (void)fputs("}", out);
+    json_close_object(json);
 }
 
 /*
- * Prints the timeline, whose JSON key is "moments". Each interval is [its midpoint in seconds,
+ * Puts the timeline, whose JSON key is "moments". Each interval is [its midpoint in seconds,
  * operations/s, p50, p99, max in us, failed].
  */
-static void put_intervals(FILE *out, const struct worker_counts *counts)
+static void put_intervals(struct json *json, const struct worker_counts *counts)
 {
-    (void)fputs(",\"moments\":[", out);
+    json_open_array(json, "moments");
     for (uint32_t i = 0; i < counts->interval_count; i++) {
         uint64_t from_ns = i * counts->interval_ns;
         if (from_ns >= counts->measured_ns) {
@@ -354,57 +360,66 @@ static void put_intervals(FILE *out, const struct worker_counts *counts)
             left_ns < counts->interval_ns ? left_ns : counts->interval_ns;
         double seconds = (double)length_ns / (double)NS_PER_S;
         const struct histogram *latency = counts->intervals[i].latency;
-        (void)fprintf(out, "%s[%.3f,%.1f,%.1f,%.1f,%.1f,%" PRIu64 "]", i > 0 ? "," : "",
-                      (double)from_ns / (double)NS_PER_S + seconds / 2,
-                      (double)histogram_total(latency) / seconds,
-                      to_us(histogram_percentile(latency, 50)),
-                      to_us(histogram_percentile(latency, 99)),
-                      to_us(histogram_max(latency)),
-                      atomic_load(&counts->intervals[i].failed));
+        json_open_array(json, NULL);
+        put_fixed(json, NULL, 3, (double)from_ns / (double)NS_PER_S + seconds / 2);
+        put_fixed(json, NULL, 1, (double)histogram_total(latency) / seconds);
+        put_us(json, NULL, histogram_percentile(latency, 50));
+        put_us(json, NULL, histogram_percentile(latency, 99));
+        put_us(json, NULL, histogram_max(latency));
+        json_put_u64(json, NULL, atomic_load(&counts->intervals[i].failed));
+        json_close_array(json);
     }
-    (void)fputs("]", out);
+    json_close_array(json);
 }
 
-static void put_faults_and_servers(FILE *out, const struct report *report)
+static void put_faults_and_servers(struct json *json, const struct report *report)
 {
-    (void)fputs(",\"faults\":[", out);
+    json_open_array(json, "faults");
     for (uint32_t i = 0; i < report->fault_count; i++) {
         const struct nemesis_fault *fault = &report->faults[i];
-        (void)fprintf(
-            out, "%s{\"kind\":\"%s\",\"node\":%u,\"from_s\":%.3f,\"to_s\":%.3f}",
-            i > 0 ? "," : "", nemesis_fault_name(fault->kind), fault->node + 1,
-            fault_second(report, fault->from_ns), fault_second(report, fault->to_ns));
+        json_open_object(json, NULL);
+        json_put_text(json, "kind", nemesis_fault_name(fault->kind));
+        json_put_u64(json, "node", fault->node + 1);
+        put_fixed(json, "from_s", 3, fault_second(report, fault->from_ns));
+        put_fixed(json, "to_s", 3, fault_second(report, fault->to_ns));
+        json_close_object(json);
     }
-    (void)fputs("],\"servers\":[", out);
+    json_close_array(json);
+    json_open_array(json, "servers");
     for (uint32_t i = 0; i < report->server_count; i++) {
-        (void)fprintf(out, "%s{\"cpu_percent\":%.1f,\"rss_mb\":%.1f,\"rss_mb_max\":%.1f}",
-                      i > 0 ? "," : "", cpu_percent(report, i),
-                      (double)report->servers[i].rss_kb / 1024,
-                      (double)report->servers[i].rss_kb_max / 1024);
+        json_open_object(json, NULL);
+        put_fixed(json, "cpu_percent", 1, cpu_percent(report, i));
+        put_fixed(json, "rss_mb", 1, (double)report->servers[i].rss_kb / 1024);
+        put_fixed(json, "rss_mb_max", 1, (double)report->servers[i].rss_kb_max / 1024);
+        json_close_object(json);
     }
-    (void)fprintf(out, "],\"server_cpu_us\":%.2f", cpu_us_per_operation(report));
+    json_close_array(json);
+    put_fixed(json, "server_cpu_us", 2, cpu_us_per_operation(report));
 }
 
 void report_print_json(FILE *out, const struct report *report)
 {
     const struct worker_counts *counts = report->counts;
-    (void)fputs("{", out);
-    put_verdict(out, report);
-    put_plan(out, report);
-    (void)fprintf(out,
-                  ",\"measured_ms\":%" PRIu64 ",\"throughput\":%.1f,\"failed\":%" PRIu64
-                  ",\"unsent\":%" PRIu64 ",\"unsent_wait_ms\":%.1f",
-                  counts->measured_ns / NS_PER_MS, report_throughput(report),
-                  worker_counts_failed(counts), counts->unsent,
-                  (double)counts->unsent_wait_ns / 1e6);
-    (void)fprintf(out, ",\"events\":%" PRIu64, count_events(report));
-    put_latencies(out, counts);
-    put_intervals(out, counts);
-    put_faults_and_servers(out, report);
-    (void)fprintf(
-        out, ",\"leaves_keys\":%s,\"prefix\":", leaves_keys(report) ? "true" : "false");
-    put_string(out, report->plan->prefix);
-    (void)fputs("}\n", out);
+    struct cs_buffer text = {};
+    struct json json = json_open_line(&text);
+    put_verdict(&json, report);
+    put_plan(&json, report);
+    json_put_u64(&json, "measured_ms", counts->measured_ns / NS_PER_MS);
+    put_fixed(&json, "throughput", 1, report_throughput(report));
+    json_put_u64(&json, "failed", worker_counts_failed(counts));
+    json_put_u64(&json, "unsent", counts->unsent);
+    put_fixed(&json, "unsent_wait_ms", 1, (double)counts->unsent_wait_ns / 1e6);
+    json_put_u64(&json, "events", count_events(report));
+    put_latencies(&json, counts);
+    put_intervals(&json, counts);
+    put_faults_and_servers(&json, report);
+    json_put_bool(&json, "leaves_keys", leaves_keys(report));
+    json_put_text(&json, "prefix", report->plan->prefix);
+    json_close_line(&json);
+    for (size_t i = 0; i < text.bytes; i++) { // the page has it inside a script element
+        (void)(text.data[i] == '<' ? fputs("\\u003c", out) : fputc(text.data[i], out));
+    }
+    buffer_fini(&text);
 }
 
 /* ---- HTML -------------------------------------------------------------------------- */

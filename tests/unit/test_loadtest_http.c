@@ -3,10 +3,18 @@
  */
 #include "loadtest/drivers/http.h"
 
+#include "loadtest/now.h"
+
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -164,6 +172,47 @@ static void answers_mean_what_the_server_means(void **state)
     assert_int_equal(result_of(etcd, OPERATION_PUT, 503, "{}"), DRIVER_UNAVAILABLE);
 }
 
+/* The system calls of Linux 5.1 and later have the numbers from 424 on. */
+static bool imitate_linux_4_18(void)
+{
+    struct sock_filter rules[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JGE, 424, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const struct sock_fprog filter = {sizeof rules / sizeof *rules, rules};
+    return prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 &&
+           prctl(PR_SET_SECCOMP, (long)SECCOMP_MODE_FILTER, &filter) == 0;
+}
+
+/* One wait takes the whole milliseconds, and a second one the rest. */
+static bool waits_without_spinning(void)
+{
+    const struct plan plan = {.protocol = PLAN_HTTP,
+                              .threads = 1,
+                              .endpoint_count = 1,
+                              .endpoints = {{.host = "127.0.0.1", .port = 1}}};
+    void *driver =
+        driver_http.open(&(struct driver_setup){.plan = &plan, .client_count = 1});
+    const uint64_t until_ns = now_ns() + 20 * NS_PER_MS + NS_PER_MS / 2;
+    driver_http.wait(driver, until_ns);
+    driver_http.wait(driver, until_ns);
+    return now_ns() >= until_ns;
+}
+
+static void an_idle_driver_sleeps_also_on_the_oldest_kernel(void **state)
+{
+    (void)state;
+    int status = -1;
+    const pid_t child = fork();
+    if (child == 0) {
+        _exit(!imitate_linux_4_18() ? 2 : waits_without_spinning() ? 0 : 1);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +221,7 @@ int main(void)
         cmocka_unit_test(nonsense_is_garbled),
         cmocka_unit_test(requests_are_these_bytes),
         cmocka_unit_test(answers_mean_what_the_server_means),
+        cmocka_unit_test(an_idle_driver_sleeps_also_on_the_oldest_kernel),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

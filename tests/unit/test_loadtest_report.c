@@ -133,7 +133,7 @@ static void json_says_the_same(void **state)
     must_have(text, "\"completed_with_warmup\":120");
     must_have(text, "\"max_us\":100000.0");
     must_have(text, "\"put\":{\"count\":100");
-    must_have(text, "\"label\":\"\\u003c/script>\\u0022\\u005c\\u000a\"");
+    must_have(text, "\"label\":\"\\u003c/script>\\\"\\\\\\u000a\"");
     free(text);
 }
 
