@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 
 static void *open_socket(void *zmq_context, int type)
 {
@@ -131,10 +130,8 @@ uint64_t socket_identity(int descriptor)
 {
     uint64_t cookie = 0;
     socklen_t bytes = sizeof cookie;
-    struct stat status = {0};
-    bool has_none = getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes) != 0 &&
-                    (errno == ENOPROTOOPT || errno == EINVAL); // the latter in qemu-user
-    return has_none && fstat(descriptor, &status) == 0 ? status.st_ino : cookie;
+    (void)getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes);
+    return cookie;
 }
 
 /* With a linger time of 0, close() resets the connection and frees its unsent output at once. */

@@ -67,7 +67,7 @@ void bind_error_format(const char *what,
  */
 bool has_hung_up(int descriptor);
 
-/* The kernel's cookie, or the inode where there is none. 0: the descriptor is no socket. */
+/* The kernel's cookie (SO_COOKIE). 0: the descriptor is no socket. */
 uint64_t socket_identity(int descriptor);
 
 /* Makes close() reset the connection. Otherwise the kernel keeps its output for minutes. */

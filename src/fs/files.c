@@ -137,13 +137,7 @@ write_through(void *context, int handle, const void *data, size_t bytes, uint64_
 {
     syncs_announce();
     delay_sync(disk_of(context));
-    int64_t written = write_with_flags(handle, data, bytes, offset, RWF_DSYNC);
-    if (written != -EOPNOTSUPP) { // qemu-user has no pwritev2()
-        return written;
-    }
-    written = write_at(context, handle, data, bytes, offset);
-    int result = written < 0 ? 0 : sync_file(context, handle);
-    return result < 0 ? result : written;
+    return write_with_flags(handle, data, bytes, offset, RWF_DSYNC);
 }
 
 static int allocate(void *context, int handle, uint64_t bytes)
@@ -151,11 +145,7 @@ static int allocate(void *context, int handle, uint64_t bytes)
     if (!disk_of(context)->file_system.can_allocate) {
         return -EOPNOTSUPP;
     }
-    long result = TEMP_FAILURE_RETRY(fallocate(handle, 0, 0, (off_t)bytes));
-    if (result != 0 && (errno == EPERM || errno == ENOSYS)) {
-        return -EOPNOTSUPP; // a system call filter
-    }
-    return result == 0 ? 0 : -errno;
+    return TEMP_FAILURE_RETRY(fallocate(handle, 0, 0, (off_t)bytes)) == 0 ? 0 : -errno;
 }
 
 /*

@@ -3,7 +3,7 @@
  * connection by the kernel's cookie, and its progress by the bytes that the client has
  * acknowledged.
  */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall, SO_COOKIE
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall
 #include "handshake/preauth_limit.h"
 
 #include "base/alloc.h"
@@ -68,15 +68,6 @@ static _Atomic uint32_t stranger_count;
 // recv() compares these with NULL without the lock. An entry may outlive its connection.
 static struct stranger *_Atomic by_descriptor[DESCRIPTORS_MAX];
 
-/* 0: the descriptor is closed, or the kernel has no cookies. */
-static uint64_t read_cookie(int descriptor)
-{
-    uint64_t cookie = 0;
-    socklen_t bytes = sizeof cookie;
-    (void)getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes);
-    return cookie;
-}
-
 static uint64_t count_acknowledged(const struct stranger *stranger)
 {
     return socket_memory_tcp_info(stranger->descriptor).tcpi_bytes_acked;
@@ -121,7 +112,7 @@ static void conclude(struct stranger *stranger, bool has_node_closed)
 static bool review(struct stranger *stranger)
 {
     uint64_t acknowledged = count_acknowledged(stranger);
-    if (read_cookie(stranger->descriptor) != stranger->cookie) {
+    if (socket_identity(stranger->descriptor) != stranger->cookie) {
         conclude(stranger, true);
         return false;
     }
@@ -214,16 +205,13 @@ static void evict(struct stranger *victim)
 
 static void add_stranger(struct preauth_limit *preauth, int descriptor)
 {
-    uint64_t cookie = read_cookie(descriptor);
-    if (cookie == 0) {
-        return; // before Linux 4.12, and in some emulators
-    }
     struct sockaddr_storage remote = {.ss_family = AF_INET};
     socklen_t remote_bytes = sizeof remote;
     (void)getpeername(descriptor, (struct sockaddr *)&remote, &remote_bytes);
     struct stranger *stranger = alloc_bytes(sizeof *stranger);
-    *stranger =
-        (struct stranger){.limit = preauth, .descriptor = descriptor, .cookie = cookie};
+    *stranger = (struct stranger){.limit = preauth,
+                                  .descriptor = descriptor,
+                                  .cookie = socket_identity(descriptor)};
     socket_format_host(&remote, stranger->address);
     struct stranger *previous = atomic_load(&by_descriptor[descriptor]);
     if (previous != NULL) {
@@ -283,7 +271,7 @@ int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, i
 /* False: libzmq must not see these bytes. No bytes: the client has closed the connection. */
 static bool may_pass(struct stranger *stranger, struct cs_view bytes)
 {
-    if (read_cookie(stranger->descriptor) != stranger->cookie) {
+    if (socket_identity(stranger->descriptor) != stranger->cookie) {
         conclude(stranger, true); // the descriptor belongs to another connection by now
         return true;
     }

@@ -3,6 +3,7 @@
 
 #include "base/entropy.h"
 #include "base/log.h"
+#include "base/socket.h"
 #include "handshake/inbox.h"
 #include "handshake/zap.h"
 #include "overrides/seam.h"
@@ -10,7 +11,9 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <sys/un.h>
+#include <unistd.h>
 #include <zmq.h>
 
 #define NAME "consens-self-test-"
@@ -98,8 +101,26 @@ static bool test_connection(void *sender, void *receiver, struct error *out_erro
     return flaw == NULL || report_flaw(flaw, out_error);
 }
 
+// If there is no socket to ask, the node's own ports report why.
+static bool has_socket_cookies(void)
+{
+    int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) {
+        return true;
+    }
+    const bool has_cookie = socket_identity(probe) != 0;
+    (void)close(probe);
+    return has_cookie;
+}
+
 bool self_test_libzmq(void *zmq_context, struct error *out_error)
 {
+    if (!has_socket_cookies()) {
+        return error_set(out_error,
+                         "this system lacks the socket option SO_COOKIE, so the node "
+                         "cannot limit its connections. Run it on Linux 4.18 or later, "
+                         "and not under an emulator such as qemu-user");
+    }
     if (!inbox_prepare_context(zmq_context)) {
         return report_flaw("lacks the option ZMQ_ZERO_COPY_RECV", out_error);
     }

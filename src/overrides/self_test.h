@@ -4,7 +4,7 @@
  * libzmq must call the program's listen(), accept4() and recv() (seam.h), read again after EAGAIN,
  * name each message's socket, and take two draft options. Otherwise the limits of src/handshake
  * would fail, and any client could fill a node's memory. The test passes one message over a socket
- * of its own, which no port counts.
+ * of its own, which no port counts. Those limits also need the kernel's SO_COOKIE.
  *
  * Thread: main, while no other thread uses a socket.
  */

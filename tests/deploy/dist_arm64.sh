@@ -5,9 +5,32 @@
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
 unpack arm64
+
+# qemu-user lacks pwritev2(), SO_COOKIE and TCP_INFO. The program is static, so a copy gets other code for four functions.
+shimmed=$work/shimmed
+cp "$work/arm64/bin/consens" "$shimmed"
+replace() { # FUNCTION INSTRUCTIONS
+    local address size
+    read -r address size _ < <(aarch64-linux-gnu-nm -S "$shimmed" | grep " $1\$") &&
+        aarch64-linux-gnu-as -o "$work/shim.o" <<<"$2" &&
+        aarch64-linux-gnu-objcopy -O binary "$work/shim.o" "$work/shim" &&
+        (($(stat -c %s "$work/shim") <= 16#$size)) &&
+        dd if="$work/shim" of="$shimmed" bs=1 seek=$((16#$address)) conv=notrunc status=none
+    is "$1() is replaced" 0 $?
+}
+# The inode from fstat(), or 0.
+replace socket_identity 'sub sp, sp, 128; mov x1, sp; mov x8, 80; svc 0
+    ldr x1, [sp, 8]; cmp x0, 0; csel x0, x1, xzr, eq; add sp, sp, 128; ret'
+# pwritev(), and fdatasync() if there are flags. A failure ends the process.
+replace pwritev2 'mov w9, w0; mov w10, w4; mov w2, w2; mov x4, 0; mov x8, 70; svc 0; tbnz x0, 63, 2f; cbz w10, 1f
+    mov x11, x0; mov w0, w9; mov x8, 83; svc 0; cbnz x0, 2f; mov x0, x11; 1: ret; 2: brk 0'
+# Without TCP_INFO, the limit on strangers would never see a handshake end.
+replace preauth_limit_open 'mov x0, 0; ret'
+replace preauth_limit_review ret
+
 arm=$work/emulated
 # Advised commands repeat the name by which the program was called.
-printf '#!/bin/sh\nexec qemu-aarch64 -0 consens -cpu neoverse-n1 %s "$@"\n' "$work/arm64/bin/consens" >"$arm"
+printf '#!/bin/sh\nexec qemu-aarch64 -0 consens -cpu neoverse-n1 %s "$@"\n' "$shimmed" >"$arm"
 chmod +x "$arm"
 ask() { insist "$(url "$1")/$2" --oauth2-bearer "$root_token" "${@:3}"; }
 leads() { [ "$(code --oauth2-bearer "$root_token" -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))")" = 200 ]; }

@@ -51,7 +51,7 @@ static struct {
     int times;
     long result;
 } plan;
-static bool refuses_write_flags;
+static int last_write_flags;
 
 static bool is_planned(enum call call)
 {
@@ -115,10 +115,7 @@ ssize_t pread(int handle, void *data, size_t bytes, off_t offset)
 ssize_t
 pwritev2(int handle, const struct iovec *vectors, int count, off_t offset, int flags)
 {
-    if (refuses_write_flags && flags != 0) {
-        errno = EOPNOTSUPP;
-        return -1;
-    }
+    last_write_flags = flags;
     return is_planned(WRITE)
                ? planned_result()
                : syscall(SYS_pwritev2, handle, vectors, count, offset, 0, flags);
@@ -156,7 +153,6 @@ int fstatfs(int handle, struct statfs *status)
 static int set_up(void **state)
 {
     plan.call = NO_CALL;
-    refuses_write_flags = false;
     return files_fixture_set_up(state);
 }
 
@@ -262,18 +258,15 @@ static void without_direct_io_the_page_cache_is_used(void **state)
     assert_int_equal(fixture->files.close_file(fixture->files.context, handle), 0);
 }
 
-static void without_write_flags_a_sync_follows_the_write(void **state)
+static void a_write_through_asks_the_kernel_to_sync_it(void **state)
 {
     static _Alignas(FILES_ALIGN_BYTES) uint8_t block[FILES_ALIGN_BYTES];
     struct files_fixture *fixture = *state;
     const struct files *files = &fixture->files;
-    refuses_write_flags = true;
     int handle = open_one(fixture);
     assert_int_equal(files->write_through(files->context, handle, block, sizeof block, 0),
                      sizeof block);
-    fail_once(FDATASYNC, EIO);
-    assert_int_equal(files->write_through(files->context, handle, block, sizeof block, 0),
-                     -EIO);
+    assert_int_equal(last_write_flags, RWF_DSYNC);
     fail_once(WRITE, ENOSPC);
     assert_int_equal(files->write_through(files->context, handle, block, sizeof block, 0),
                      -ENOSPC);
@@ -391,7 +384,7 @@ int main(void)
         TEST(errors_without_a_name_have_words_too),
         TEST(full_disk_is_left_to_the_log_to_find),
         TEST(without_direct_io_the_page_cache_is_used),
-        TEST(without_write_flags_a_sync_follows_the_write),
+        TEST(a_write_through_asks_the_kernel_to_sync_it),
         TEST(a_path_may_end_with_slashes),
         TEST(a_name_without_slash_is_in_the_current_directory),
         TEST(signals_interrupt_nothing),

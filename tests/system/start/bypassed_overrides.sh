@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A node refuses to start with a libzmq that bypasses the program's listen(), connect(), accept4() or recv().
+# A node refuses to start with a libzmq that bypasses the program's listen(), connect(), accept4() or recv(),
+# and on a system without SO_COOKIE.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
@@ -45,6 +46,20 @@ copy_library accept4 direct
 refuses accept4 direct LD_PRELOAD="$work/direct.so"
 copy_library listen opens
 refuses listen opens LD_PRELOAD="$work/direct.so"
+
+"${CC:-gcc}" -shared -fPIC -o no_cookie.so -x c - <<'END'
+#include <errno.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int getsockopt(int socket, int level, int name, void *value, socklen_t *bytes)
+{
+    errno = ENOPROTOOPT;
+    return level == SOL_SOCKET && name == SO_COOKIE ? -1 : syscall(SYS_getsockopt, socket, level, name, value, bytes);
+}
+END
+out=$(timeout 30 env PORT="${ports[0]}" LD_PRELOAD="$work/no_cookie.so" "$consens" server 2>&1)
+like 'without SO_COOKIE, the node names it and does not start' '^71 .*lacks the socket option SO_COOKIE' "$? $out"
 
 copy_library recv recv
 start 0 LD_LIBRARY_PATH="$work/recv"
