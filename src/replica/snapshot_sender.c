@@ -3,6 +3,7 @@
  * One range at a time is read for each peer. A request that arrives meanwhile is dropped, and the
  * peer repeats it.
  */
+#include "base/check.h"
 #include "kv/records/backup.h"
 #include "replica/internal.h"
 
@@ -58,6 +59,8 @@ static void send_part(struct replica *replica, struct wire_snapshot_part *part)
 
 static void read_for(struct replica *replica, const struct wire_snapshot_ask *ask)
 {
+    CHECK(replica->saving.base.slot > 0);
+    CHECK(replica_has_state(replica)); // or the snapshot is known to be lost
     uint64_t bytes = replica->settings.snapshot_part_bytes;
     const struct snapshot_order read = {
         .kind = ORDER_READ,
