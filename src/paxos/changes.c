@@ -23,6 +23,7 @@ void changes_maybe_settle(struct paxos_core *core)
     if (changes_is_settled(core) || core->durable_token < core->accepted_token) {
         return;
     }
+    CHECK(core->role == PAXOS_LEADER);
     // Decided slots prove nothing here: a new leader inherits them (Z4).
     uint32_t acked = 1u << core->settings.seat;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
@@ -61,6 +62,11 @@ static bool may_change(const struct paxos_core *core)
  */
 static void begin(struct paxos_core *core, const struct paxos_config *next)
 {
+    // Only a settled leader changes members (Z4), and by at most one vote (Z3).
+    CHECK(changes_is_settled(core));
+    CHECK(mask_count(paxos_config_voters(&core->config) ^ paxos_config_voters(next)) <=
+          1);
+    CHECK(next->generation == core->config.generation + 1);
     struct wish wish = {.parent = core->proposer.ballot, .config = *next};
     if (core->config.generation == 0) {
         wish.config = config_complete(core);
@@ -203,6 +209,7 @@ static bool maybe_admit(struct paxos_core *core, uint32_t seat)
     const struct paxos_config config = config_complete(core);
     struct paxos_config next = config_without(&config, seat);
     config_admit(&next, seat, applicant);
+    CHECK(!mask_has(paxos_config_voters(&next), seat));
     begin(core, &next);
     return core->role != PAXOS_LEADER;
 }

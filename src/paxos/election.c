@@ -85,6 +85,8 @@ static bool must_await_entries(const struct paxos_core *core, uint64_t waited_ms
 static bool is_phase_one_stalled(const struct paxos_core *core)
 {
     const struct proposer *proposer = &core->proposer;
+    CHECK(core->role == PAXOS_PREPARING);
+    CHECK(proposer->progress_ms <= core->now_ms);
     uint64_t waited_ms = core->now_ms - proposer->progress_ms;
     if (proposer->phase == PHASE_FETCH &&
         !mask_has(election_heard(core), proposer->best_seat)) {
@@ -98,6 +100,8 @@ static bool is_phase_one_stalled(const struct paxos_core *core)
 /* A leader or preparing node is happy while a quorum supports its ballot (E2). */
 static bool is_candidate_happy(const struct paxos_core *core)
 {
+    CHECK(is_candidate(core));
+    CHECK(ballot_equal(core->election.my_ballot, core->proposer.ballot));
     uint32_t support = 1u << core->settings.seat;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];

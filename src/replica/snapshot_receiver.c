@@ -8,6 +8,7 @@
  * repeated only when its response is known to be lost (A11). If a source falls silent, the next one
  * is asked. A partial copy is kept until another file begins.
  */
+#include "base/check.h"
 #include "base/extremes.h"
 #include "paxos/member.h"
 #include "replica/internal.h"
@@ -156,6 +157,7 @@ void receiver_take_part(struct replica *replica, const struct wire_snapshot_part
         receiver->slot_seat = part->from;
         receiver->file_bytes = part->file_bytes;
     }
+    CHECK(!saves_is_writing(&replica->saving));
     receiver->offset = part->offset + part->data.bytes;
     receiver->stage = RECEIVE_WRITING;
     receiver->asked_seats = 0;
@@ -168,6 +170,7 @@ void receiver_take_part(struct replica *replica, const struct wire_snapshot_part
 static void request_next(struct replica *replica)
 {
     struct receiver *receiver = &replica->receiver;
+    CHECK(receiver->offset <= receiver->file_bytes);
     if (receiver->offset < receiver->file_bytes) {
         receiver->repeats = 0;
         ask(replica);
