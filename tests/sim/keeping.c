@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/records/record.h"
-#include "node/starting/saved_history.h"
+#include "node/starting/history_file.h"
 #include "node/starting/state_file.h"
 
 #include <stdlib.h>
@@ -206,14 +206,14 @@ void keeping_begin(struct node *node, struct kv **kv)
     if (*kv != NULL) {
         replica_load(node->replica, kv);
     }
-    const struct history_anchor anchor = saved_history_anchor(node->replica);
+    const struct history_anchor anchor = history_file_anchor(node->replica);
     (void)history_file_load(&node->files, replica_loaded_state(node->replica), &anchor,
                             LIMIT_HISTORY_BYTES);
 }
 
 static void save_history(const struct node *node)
 {
-    const struct history_saving saving = {.anchor = saved_history_anchor(node->replica),
+    const struct history_saving saving = {.anchor = history_file_anchor(node->replica),
                                           .until_ms = UINT64_MAX,
                                           .block_bytes = 2000};
     (void)history_file_save(&node->files, kv_history(replica_state(node->replica)),

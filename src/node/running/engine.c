@@ -12,8 +12,8 @@
 #include "node/running/halt_messages.h"
 #include "node/running/routers.h"
 #include "node/starting/boot.h"
+#include "node/starting/history_file.h"
 #include "node/starting/readiness.h"
-#include "node/starting/saved_history.h"
 #include "node/starting/times_file.h"
 #include "node/swap/takeover_import.h"
 #include "paxos/sync_times.h"
@@ -177,8 +177,8 @@ int engine_close(struct engine **engine_slot)
     (void)close(engine->wake_fd);
     bool saves_history = is_graceful && status == WAL_OK && !wants_restart(engine) &&
                          replica_halt(engine->replica) == PAXOS_HALT_NONE;
-    if (!saves_history ||
-        saved_history_write(&engine->files, engine->replica, engine->stop_requested_ms)) {
+    if (!saves_history || history_file_save_at_stop(&engine->files, engine->replica,
+                                                    engine->stop_requested_ms)) {
         free_state(engine);
     }
     *engine_slot = NULL;

@@ -12,7 +12,7 @@
 #include "node/running/peering.h"
 #include "node/running/routers.h"
 #include "node/starting/directory.h"
-#include "node/starting/saved_history.h"
+#include "node/starting/history_file.h"
 #include "node/starting/state_file.h"
 #include "node/starting/times_file.h"
 #include "node/swap/takeover.h"
@@ -478,7 +478,7 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
     }
     if (code == ENGINE_EXIT_OK) {
         times_file_load(engine);
-        saved_history_load(&engine->files, engine->replica);
+        history_file_load_at_start(&engine->files, engine->replica);
     }
     cs_slot length = engine->recovery.core.length;
     cs_slot slot = engine->recovery.base.slot + 1;

@@ -15,13 +15,14 @@
  * A block is valid if the head matches the snapshot, and all digests up to its own do. Nothing is
  * synced: a file that is lost or torn only shortens the history.
  *
- * Thread: any, one at a time.
+ * Thread: any, one at a time. In a node, the engine thread loads and the main thread saves.
  */
 #ifndef CONSENS_NODE_STARTING_HISTORY_FILE_H
 #define CONSENS_NODE_STARTING_HISTORY_FILE_H
 
 #include "fs/files.h"
 #include "kv/kv.h"
+#include "replica/replica.h"
 
 #include <consens/paxos.h>
 
@@ -61,5 +62,21 @@ struct history_file history_file_load(const struct files *files,
                                       struct kv *kv,
                                       const struct history_anchor *anchor,
                                       uint64_t bytes_max);
+
+/* ---- at a start and at a stop ---- */
+
+/* The snapshot that the replica has loaded, or else the one that its next start will load. */
+struct history_anchor history_file_anchor(const struct replica *replica);
+
+/* Call it between replica_load(), if there is a snapshot, and the log's replay. */
+void history_file_load_at_start(const struct files *files, struct replica *replica);
+
+/*
+ * Call it once the log's thread has stopped. False: the disk hangs, and a thread still uses
+ * `files` and `replica`. They must then stay as they are until the process exits.
+ */
+bool history_file_save_at_stop(const struct files *files,
+                               const struct replica *replica,
+                               uint64_t stop_began_ms);
 
 #endif
