@@ -14,7 +14,7 @@ can_preload || { is 'the static program runs, but cannot imitate an old one' 0 "
 
 stop() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; }
 status() { as_root "$(url "$1")/-/status" | jq -c "$2" 2>/dev/null; } # node, filter
-warns() { [[ $(status "$1" .warnings) == "[\"$2"*'Stop all nodes, upgrade them, and start them again"]' ]]; }
+warns() { [[ $(status "$1" '[(.warnings | length), .warnings[0]]') == "[1,\"$2"*'Stop all nodes, upgrade them'* ]]; }
 write() { insist --oauth2-bearer "$root_token" -XPUT "$(url "$1")/$2" -d "$2"; }
 read_back() { insist --oauth2-bearer "$root_token" "$(url "$1")/$2"; }
 
@@ -33,7 +33,7 @@ like 'it refuses a write for the same reason' 'n2, n3 run a release before .* No
     "$(as_root -XPUT "$(url 0)/refused" -d x)"
 until_true 30 grep -q 'warning_begins name=other_release .*n2, n3 run' node-0.log
 is '... and logs it' 0 $?
-like '... and its summary names them' 'n2, n3 are too old' "$(status 0 .summary)"
+like '... and its summary names them' 'n2 and n3 are too old' "$(status 0 .summary)"
 is 'it runs, and has taken no entry' "$length" "$(field 0 length)"
 
 stop 1
