@@ -68,6 +68,7 @@ static void begin_slot(struct replica *replica)
     backlog->is_begun = true;
     backlog->spans_turns = false;
     backlog->digest_before = kv_digest(replica->kv);
+    backlog->revision_before = kv_revision(replica->kv);
     slot_begin(&backlog->run, replica->kv, &slot->entry, shared_view(slot->payload));
     backlog->work_before = kv_work(replica->kv);
 }
@@ -101,6 +102,8 @@ static void end_slot(struct replica *replica)
     struct backlog *backlog = &replica->backlog;
     CHECK(backlog->is_begun);
     CHECK(!kv_is_applying(replica->kv));
+    // The revision never falls. A snapshot may bring any number, so a wrap must pass.
+    CHECK(kv_revision(replica->kv) - backlog->revision_before <= INT64_MAX);
     replica->levels.needed = backlog->run.needed_level;
     if (!slot_end(&backlog->run)) {
         set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.seat);
