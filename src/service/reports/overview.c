@@ -194,7 +194,7 @@ add_others(const struct overview *overview, const char *name, struct error *out)
     }
 }
 
-uint32_t findings_write_warnings(const struct overview *overview,
+uint32_t overview_write_warnings(const struct overview *overview,
                                  struct cs_view warnings,
                                  const struct log_term *glossary,
                                  struct json *json)
@@ -365,7 +365,7 @@ static void write_links(const struct overview *overview, struct json *json)
     }
 }
 
-void findings_write(const struct overview *overview, struct json *json)
+void overview_write_findings(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
     struct error clocks;
@@ -677,8 +677,9 @@ static struct error list_doubts(const struct overview *overview)
     return text;
 }
 
-const char *
-summary_write(const struct overview *overview, uint32_t warning_count, struct error *out)
+const char *overview_summarize(const struct overview *overview,
+                               uint32_t warning_count,
+                               struct error *out)
 {
     const struct replica *replica = overview->replica;
     uint32_t seat = replica_settings_of(replica)->core.seat;

@@ -39,11 +39,11 @@ void overview_take(const struct peer_reports *reports,
                    struct overview *out);
 
 /* Writes `warnings`, and returns their number. `glossary` translates their terms, unless NULL. */
-uint32_t findings_write_warnings(const struct overview *overview,
+uint32_t overview_write_warnings(const struct overview *overview,
                                  struct cs_view warnings,
                                  const struct log_term *glossary,
                                  struct json *json);
-void findings_write(const struct overview *overview, struct json *json);
+void overview_write_findings(const struct overview *overview, struct json *json);
 
 /* The fields of one member in /-/members. */
 void overview_write_member(const struct overview *overview,
@@ -57,7 +57,8 @@ void overview_write_backup_metrics(const struct overview *overview,
 bool overview_explain_clocks(const struct overview *overview, struct error *out);
 
 /* Sets `out` to one sentence about the cluster. Returns "ok", "degraded" or "down" (not ready). */
-const char *
-summary_write(const struct overview *overview, uint32_t warning_count, struct error *out);
+const char *overview_summarize(const struct overview *overview,
+                               uint32_t warning_count,
+                               struct error *out);
 
 #endif

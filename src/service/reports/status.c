@@ -153,11 +153,11 @@ static void write_assessment(const struct status_facts *facts, struct json *json
     const struct overview *overview = facts->overview;
     struct error summary = {0};
     struct error recovery = {0};
-    uint32_t count = findings_write_warnings(overview, facts->warnings,
+    uint32_t count = overview_write_warnings(overview, facts->warnings,
                                              facts->settings->glossary, json);
-    json_put_text(json, "health", summary_write(overview, count, &summary));
+    json_put_text(json, "health", overview_summarize(overview, count, &summary));
     json_put_text(json, "summary", summary.text);
-    findings_write(overview, json);
+    overview_write_findings(overview, json);
     json_put_u64_or_null(json, "backup_age_ms", overview->knows_backup,
                          overview->backup_age_ms);
     if (replica_lacks_quorum(facts->replica) &&
