@@ -2,11 +2,9 @@
 
 #include "base/limits.h"
 #include "datadir/notes.h"
-#include "wal/halted.h"
-#include "wal/last_served.h"
-#include "wal/members_file.h"
 #include "wal/restored.h"
 #include "wal/segment.h"
+#include "wal/small_files.h"
 #include "wal/snapshot_files.h"
 
 #include <stdio.h>

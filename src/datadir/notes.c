@@ -2,7 +2,7 @@
 #include "datadir/notes.h"
 
 #include "base/extremes.h"
-#include "wal/small_file.h"
+#include "wal/small_files.h"
 
 #include <errno.h>
 

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "node/running/members_writer.h"
 #include "support/disk.h"
-#include "wal/members_file.h"
+#include "wal/small_files.h"
 
 enum { CHECKSUM_BYTES = 8, DISK_BYTES = 4 * MEMBERS_FILE_BYTES_MAX };
 

@@ -4,7 +4,7 @@
 #include "kv/records/record.h"
 #include "node/starting/state_file.h"
 #include "replica/origin.h"
-#include "wal/members_file.h"
+#include "wal/small_files.h"
 
 #include <stdio.h>
 

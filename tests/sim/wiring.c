@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "support/address_book.h"
 #include "support/message_names.h"
-#include "wal/members_file.h"
+#include "wal/small_files.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,10 +2,9 @@
  * Why a node halted, kept on a simulated disk: whole or not there at all, whenever the process
  * ends; and a file that cannot be read still says that it halted.
  */
-#include "wal/halted.h"
+#include "wal/small_files.h"
 
 #include "support/log_fixture.h"
-#include "wal/small_file.h"
 
 #include <errno.h>
 #include <setjmp.h>

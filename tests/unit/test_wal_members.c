@@ -6,8 +6,8 @@
 #include "unit/support/stale_disk.h"
 
 #include "wal/internal.h"
-#include "wal/members_file.h"
 #include "wal/restored.h"
+#include "wal/small_files.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -21,8 +21,7 @@
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
 #include "snapshot/writer.h"
-#include "wal/halted.h"
-#include "wal/last_served.h"
+#include "wal/small_files.h"
 
 #include <poll.h>
 #include <stdlib.h>

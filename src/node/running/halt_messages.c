@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "replica/slot.h"
-#include "wal/halted.h"
+#include "wal/small_files.h"
 
 static const char *own_name(const struct engine *engine)
 {

@@ -1,7 +1,7 @@
 #include "node/running/members_writer.h"
 
 #include "base/log.h"
-#include "wal/members_file.h"
+#include "wal/small_files.h"
 
 #include <poll.h>
 

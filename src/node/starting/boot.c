@@ -18,7 +18,7 @@
 #include "node/swap/takeover.h"
 #include "paxos/timers.h"
 #include "replica/origin.h"
-#include "wal/last_served.h"
+#include "wal/small_files.h"
 
 #include <string.h>
 

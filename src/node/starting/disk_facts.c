@@ -9,8 +9,8 @@
 #include "node/starting/nearby_data.h"
 #include "replica/origin.h"
 #include "wal/fields.h"
-#include "wal/halted.h"
 #include "wal/restored.h"
+#include "wal/small_files.h"
 
 #include <errno.h>
 

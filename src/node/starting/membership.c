@@ -7,7 +7,7 @@
 #include "node/starting/join.h"
 #include "paxos/member.h"
 #include "replica/origin.h"
-#include "wal/halted.h"
+#include "wal/small_files.h"
 
 #include <poll.h>
 

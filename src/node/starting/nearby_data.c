@@ -5,7 +5,7 @@
 #include "datadir/inspect.h"
 #include "node/starting/offline_replay.h"
 #include "replica/origin.h"
-#include "wal/small_file.h"
+#include "wal/small_files.h"
 #include "wal/snapshot_files.h"
 #include "wal/superblock.h"
 

@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "kv/kv.h"
 #include "snapshot/head.h"
-#include "wal/halted.h"
+#include "wal/small_files.h"
 
 struct offline_replay {
     struct kv *kv;             // the caller destroys it

@@ -8,7 +8,7 @@
 #include "datadir/inspect.h"
 #include "node/starting/boot.h"
 #include "service/times/timeline.h"
-#include "wal/small_file.h"
+#include "wal/small_files.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -3,7 +3,6 @@
 #include "paxos/member.h"
 #include "paxos/member_health.h"
 #include "service/members/advice.h"
-#include "service/members/health_messages.h"
 #include "service/members/member_set.h"
 
 enum { SILENT_MS = 1000 }; // a node unreachable for this long is refused as target

@@ -3,7 +3,6 @@
 #include "base/text.h"
 #include "paxos/member.h"
 #include "service/members/advice.h"
-#include "service/members/health_messages.h"
 #include "service/members/member_set.h"
 #include "service/members/unavailability.h"
 

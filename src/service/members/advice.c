@@ -1,11 +1,91 @@
 #include "service/members/advice.h"
 
-#include "paxos/member.h"
+#include "base/check.h"
+#include "paxos/member_health.h"
 #include "replica/old_cluster_calls.h"
 #include "replica/origin.h"
 #include "service/members/member_set.h"
-#include "service/members/readmission.h"
 #include "wal/fields.h"
+
+/* ---- an unhealthy member ---- */
+
+static const struct health_message WORDS[] = {
+    [PAXOS_TROUBLE_NONE] = {"is down or has not caught up", "Check its status"},
+    [PAXOS_TROUBLE_SMALL] = {"holds more data than its memory or disk limit allows",
+                             "Raise its server/limits/memory or enlarge its volume"},
+    [PAXOS_TROUBLE_FULL] = {"has a full disk", "Free space on its volume"},
+    [PAXOS_TROUBLE_REPAIRING] = {"is repairing damaged data",
+                                 "Wait until it is ready, and check its disk"},
+    [PAXOS_TROUBLE_SNAPSHOT] = {"lags behind and waits for a snapshot",
+                                "Check that its volume has space for the data, and wait "
+                                "until it has caught up"},
+    [PAXOS_TROUBLE_STOPPING] = {"is shutting down", "Start it again"},
+    [PAXOS_TROUBLE_STUCK] = {"has stopped storing writes",
+                             "Check its disk and its link to the leader"},
+    [PAXOS_TROUBLE_LAGGING] = {"lags behind by several seconds",
+                               "Wait until it has caught up, or check its disk and link"},
+    [PAXOS_TROUBLE_ABSTAINS] = {"has an incomplete log",
+                                "Wait until it has caught up, and check its disk"},
+    [PAXOS_TROUBLE_STARTING] = {"is still starting", "Wait until it is ready"},
+    [PAXOS_TROUBLE_DOWN] = {"is down or has not responded",
+                            "Start it or check its network link"},
+};
+
+const struct health_message *health_message_of(uint32_t trouble)
+{
+    CHECK(trouble < sizeof WORDS / sizeof *WORDS);
+    // The numbers have a gap, which a peer may send.
+    return &WORDS[WORDS[trouble].state != NULL ? trouble : PAXOS_TROUBLE_NONE];
+}
+
+/* ---- a removed member with server/rejoin (Z14) ---- */
+
+static const char *reason_of(const struct replica *replica)
+{
+    if (!replica_view(replica)->is_switched) {
+        return "No member responds. Start the members, or check their addresses and the "
+               "secret";
+    }
+    switch (paxos_standing_of(replica_core(replica)).obstacle) {
+    case PAXOS_OBSTACLE_NO_LEADER:
+        return "The cluster has no leader. It goes on once a majority of the voters run";
+    case PAXOS_OBSTACLE_FULL:
+        return "The cluster has the maximum number of members. Remove one";
+    case PAXOS_OBSTACLE_NAME:
+        return "A running member has its name. Stop one of the two";
+    case PAXOS_OBSTACLE_UNREACHED:
+        return "The leader has not reached it yet. If that lasts, check this node's peer "
+               "address and the firewall";
+    default:
+        return "The leader is about to admit it";
+    }
+}
+
+/* Appends why this node waits for admission. False: it does not wait. */
+static bool add_readmission(const struct replica *replica, struct error *out)
+{
+    const struct rejoin *returning = replica_rejoin(replica);
+    if (!returning->is_applying) {
+        return false;
+    }
+    struct paxos_id foreign = rejoin_foreign(returning, replica_now_ms(replica));
+    error_add(out,
+              "%s was removed from its cluster, and keeps its old data until it is "
+              "admitted again (server/rejoin). ",
+              replica_own_name(replica));
+    if (id_is_none(foreign)) {
+        error_add(out, "%s", reason_of(replica));
+        return true;
+    }
+    error_add(out, "Another cluster responds at the members' addresses: its id is ");
+    error_add(out, "%s, not %s", field_format_id(foreign).text,
+              field_format_id(returning->former).text);
+    error_add(out, ". Save this node's data with consens recover FILE. To join that "
+                   "cluster without it, start with --join on an empty directory");
+    return true;
+}
+
+/* ---- the data directories of the voters ---- */
 
 enum { SEEN_MS = 3000 }; // nodes send Hello at least once a second (G4)
 
@@ -415,7 +495,7 @@ static bool add_swap(const struct replica *replica, struct error *out)
 
 bool advice_add(const struct replica *replica, struct error *out)
 {
-    if (readmission_add(replica, out) || add_swap(replica, out)) {
+    if (add_readmission(replica, out) || add_swap(replica, out)) {
         return true;
     }
     // Members with a leader have replied to this learner, so the cluster needs no recovery.
@@ -428,4 +508,58 @@ bool advice_add(const struct replica *replica, struct error *out)
                                           !survey.is_learner);
     return is_forming ? add_forming(replica, &survey, out)
                       : add_stranded(replica, out) || add_formed(replica, &survey, out);
+}
+
+/* ---- clones and moved members ---- */
+
+static uint32_t find_cloned(const struct replica *replica)
+{
+    uint32_t seats = 0;
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    {
+        struct paxos_member member = paxos_member_of(replica_core(replica), seat);
+        bool is_recent = replica_now_ms(replica) < member.clone_ms + CLONES_WARNING_MS;
+        seats |= (uint32_t)(member.has_clone && is_recent) << seat;
+    }
+    return seats;
+}
+
+bool clones_add_running(const struct replica *replica, struct error *out)
+{
+    const struct paxos_core *core = replica_core(replica);
+    uint32_t cloned = find_cloned(replica);
+    bool is_copy = paxos_standing_of(core).obstacle == PAXOS_OBSTACLE_NAME &&
+                   paxos_config_of(core)->member_count > 0;
+    if (is_copy || mask_has(cloned, replica_settings_of(replica)->core.seat)) {
+        error_add(
+            out,
+            "other nodes hear another process as %s and ignore this one, so one of the "
+            "two runs on a clone of the data directory. Stop the clone",
+            replica_own_name(replica));
+        return true;
+    }
+    advice_add_seats(
+        replica, "a clone of the data directory of ", cloned,
+        " has called this node within the last minute, and was ignored. Stop "
+        "the clone, or cut it off from the members' peer ports",
+        out);
+    return cloned != 0;
+}
+
+bool clones_add_refused(const struct replica *replica, struct error *out)
+{
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    {
+        const char *address = replica_refused_address(replica, seat);
+        if (address != NULL) {
+            error_add(
+                out,
+                "%s is silent, and a process that may be its clone calls from %s. If the "
+                "member has moved there, list that address in the configuration file of "
+                "%s and restart it. Otherwise stop the clone, and start the member",
+                replica_name(replica, seat), address, replica_own_name(replica));
+            return true;
+        }
+    }
+    return false;
 }

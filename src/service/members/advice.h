@@ -1,15 +1,31 @@
 /*
- * advice.h - error messages for a cluster that needs an operator: its data directories do not
- * belong together (C9), or too few of them can vote (M7).
+ * advice.h - tells operators what is wrong with the members, and what to do: one cannot be relied
+ * on to store writes (Z12), waits to be admitted again (Z14), has a clone (G6) or calls from an
+ * address that this node refuses to dial (Z9); the data directories do not belong together (C9),
+ * or too few of them can vote (M7).
  *
  * Thread: engine only.
  */
-#ifndef CONSENS_SERVICE_ADVICE_H
-#define CONSENS_SERVICE_ADVICE_H
+#ifndef CONSENS_SERVICE_MEMBERS_ADVICE_H
+#define CONSENS_SERVICE_MEMBERS_ADVICE_H
 
 #include "base/error.h"
 #include "paxos/member.h"
 #include "replica/inspect.h"
+
+#include <stdint.h>
+
+/* ---- an unhealthy member ---- */
+
+struct health_message {
+    const char *state;  // follows the member's name
+    const char *remedy; // a sentence without its period
+};
+
+/* For enum paxos_trouble. NONE stands for a reason that the leader did not give. */
+const struct health_message *health_message_of(uint32_t trouble);
+
+/* ---- the data directories of the voters ---- */
 
 /* Appends the names of these members, as in "n2, n3". Returns their number. */
 uint32_t
@@ -37,5 +53,15 @@ void advice_add_forming(const struct replica *replica, struct error *out);
 
 /* Appends a text with this node's value for server/recover (Z13). False: it has none. */
 bool advice_add_recover_value(const struct replica *replica, struct error *out);
+
+/* ---- clones and moved members ---- */
+
+enum {
+    CLONES_WARNING_MS = 60 * 1000
+}; // a clone halts at once, so its warning must outlast it
+
+/* Each appends its warning and returns true, or appends nothing. */
+bool clones_add_running(const struct replica *replica, struct error *out);
+bool clones_add_refused(const struct replica *replica, struct error *out);
 
 #endif

@@ -8,7 +8,6 @@
 #include "paxos/member.h"
 #include "paxos/member_health.h"
 #include "service/members/advice.h"
-#include "service/members/health_messages.h"
 #include "service/members/member_set.h"
 #include "service/pending/cluster.h"
 #include "service/reports/health.h"
