@@ -50,8 +50,8 @@ enum wire_kind {
     WIRE_SNAPSHOT_PART,
     WIRE_REPORT,
     WIRE_CORE_CHANGED, // a CORE whose Config has a generation above 0; it unpacks as CORE
-    WIRE_RENEWED,      // only to a peer that supports LEVEL_RENEWED
-    WIRE_RANK,         // only during a takeover
+    WIRE_RENEWED,
+    WIRE_RANK, // only during a takeover
 };
 
 /*

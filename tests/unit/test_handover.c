@@ -96,7 +96,7 @@ static void members_show_what_this_node_knows(void **state)
            "\"version\":\"1.0-test\",\"url\":null,\"client\":null,"
            "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\","
            "\"report\":{\"release\":\"1.0-test\",\"serves\":false,"
-           "\"warnings\":[],\"hears\":[\"n2\",\"n3\"],\"clock_offset_ms\":0,"
+           "\"warnings\":[],\"hears\":[],\"clock_offset_ms\":0,"
            "\"problems\":null}},"
            "{\"name\":\"n2\",\"seat\":1,"
            "\"role\":null,\"address\":\"n2\",\"durable\":null,\"decided\":null,"

@@ -440,13 +440,13 @@ static void the_later_a_candidate_has_stalled_the_longer_it_yields(void **state)
     assert_in_range(count_rounds_after_a_stall(2 * STALL_MS + 200), 2, 3);
 }
 
-static void the_reply_to_an_earlier_releases_mtu_test_bypasses_the_entries(void **state)
+static void only_the_reply_to_a_notice_bypasses_the_entries(void **state)
 {
     (void)state;
     struct paxos_message reply = {.type = PAXOS_HEARTBEAT_REPLY};
     reply.heartbeat_reply.round = PAXOS_ROUND_MARKER | 5;
     assert_false(paxos_is_urgent(&reply));
-    reply.heartbeat_reply.round = UINT64_C(0x6000000000000005); // as 0.9.0 sends it
+    reply.heartbeat_reply.round = PAXOS_ROUND_NOTICE;
     assert_true(paxos_is_urgent(&reply));
 }
 
@@ -456,7 +456,7 @@ int main(void)
         cmocka_unit_test(a_short_round_trip_outlasts_a_queue_but_not_a_longer_route),
         cmocka_unit_test(a_link_with_a_queue_may_delay_a_reply_much_longer),
         cmocka_unit_test(failover_is_quick_again_once_the_queue_is_empty),
-        cmocka_unit_test(the_reply_to_an_earlier_releases_mtu_test_bypasses_the_entries),
+        cmocka_unit_test(only_the_reply_to_a_notice_bypasses_the_entries),
         cmocka_unit_test(a_far_leader_is_kept_and_its_round_trip_is_known),
         cmocka_unit_test(a_silent_leader_is_missed_after_four_round_trips_or_one_round),
         cmocka_unit_test(a_leader_that_stalls_and_then_dies_is_waited_for_once),
