@@ -8,8 +8,9 @@
 #include <xxhash.h>
 
 // The inlined code uses only the instructions that every processor has, which on x86 is SSE2.
-// Where libxxhash can choose AVX2 or AVX-512 at run time, it hashes long inputs, to the same
-// digests. Its header for that does not work together with XXH_INLINE_ALL.
+// libxxhash's dispatcher chooses AVX2 or AVX-512 at run time, and hashes long inputs three times as
+// fast, to the same digests. It is an option of the library's build, which some distributions leave
+// off. Its header does not work together with XXH_INLINE_ALL.
 #if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
 XXH64_hash_t
 XXH3_64bits_withSeed_dispatch(const void *data, size_t bytes, XXH64_hash_t seed);

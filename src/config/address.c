@@ -158,8 +158,8 @@ static bool plain_read(const char *text,
         return error_set(out_error, "its host has %zu characters, not 1 to %d",
                          host_bytes, ADDRESS_NAME_BYTES - 1);
     }
-    char host[ADDRESS_NAME_BYTES] = "";
-    memcpy(host, text, host_bytes);
+    char host[ADDRESS_NAME_BYTES];
+    (void)snprintf(host, sizeof host, "%.*s", (int)host_bytes, text);
     return (colon == NULL || port_parse(colon + 1, &out_address->port, out_error)) &&
            host_read(host, out_address, out_error);
 }
