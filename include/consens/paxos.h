@@ -87,10 +87,6 @@ struct paxos_event {
     const struct paxos_message *message;
     struct paxos_change change;
     uint64_t time_limit_ms; // set in every event: log time stops there (T5); 0: nowhere
-    // The switch to changes of members (Z11). The first two are set in every event.
-    bool is_switched; // the caller has applied the entry that switches
-    bool is_applying; // decided entries wait to be applied; that one may be among them
-    bool is_switch;   // PROPOSE: this is such an entry; it needs view.can_switch
 };
 
 /* ---- effects ----------------------------------------------------------------------- */
@@ -127,23 +123,23 @@ enum paxos_refusal { // why an entry was definitely not proposed
     PAXOS_REFUSED_NOT_LEADER,
     PAXOS_REFUSED_WINDOW_FULL,  // too many slots are undecided (A7)
     PAXOS_REFUSED_HANDING_OVER, // another node is about to lead (E8)
-    PAXOS_REFUSED_SWITCH,       // a member has not promised this ballot yet (Z11)
 };
 
 enum paxos_halt {
     PAXOS_HALT_NONE = 0,
-    PAXOS_HALT_DIVERGED,   // two decided prefixes differ
-    PAXOS_HALT_AMNESIA,    // a peer remembers more of this node than its disk has (G2)
-    PAXOS_HALT_TWIN,       // the member runs on another copy of this directory (G6)
-    PAXOS_HALT_WIPED,      // empty, but peers know this node; `joins` is not set
-    PAXOS_HALT_LOST,       // a slot that may have been chosen has no copy left (P4)
-    PAXOS_HALT_UNREADABLE, // set by the caller: a decided payload cannot be decoded
-    PAXOS_HALT_REPLACED,   // another directory now has this member index (M5)
-    PAXOS_HALT_STATE,      // set by the caller: the state in memory is corrupt
-    PAXOS_HALT_OUTVOTED,   // set by the caller: a quorum of peers has another state (S8)
-    PAXOS_HALT_REMOVED,    // this node is no longer a member; not an error (Z7)
-    PAXOS_HALT_RESEATED,   // a learner must restart with the member index halt_peer (Z6)
-    PAXOS_HALT_CALLED,     // a cluster of one is a member of another cluster (Z8)
+    PAXOS_HALT_DIVERGED,    // two decided prefixes differ
+    PAXOS_HALT_AMNESIA,     // a peer remembers more of this node than its disk has (G2)
+    PAXOS_HALT_TWIN,        // the member runs on another copy of this directory (G6)
+    PAXOS_HALT_WIPED,       // empty, but peers know this node; `joins` is not set
+    PAXOS_HALT_LOST,        // a slot that may have been chosen has no copy left (P4)
+    PAXOS_HALT_UNREADABLE,  // set by the caller: a decided payload cannot be decoded
+    PAXOS_HALT_REPLACED,    // another directory now has this member index (Z7)
+    PAXOS_HALT_STATE,       // set by the caller: the state in memory is corrupt
+    PAXOS_HALT_OUTVOTED,    // set by the caller: a quorum of peers has another state (S8)
+    PAXOS_HALT_REMOVED,     // this node is no longer a member; not an error (Z7)
+    PAXOS_HALT_RESEATED,    // a learner must restart with the member index halt_peer (Z6)
+    PAXOS_HALT_CALLED,      // a cluster of one is a member of another cluster (Z8)
+    PAXOS_HALT_APPOINTMENT, // old directories disagree about a member (Z19)
 };
 
 /*
@@ -169,7 +165,6 @@ enum paxos_trace_kind {     // role changes and similar, for logs and tests
     PAXOS_TRACE_REPAIRED,  // slot = end of the repaired range
     PAXOS_TRACE_WHOLE,     // slot = length: no lost slots remain, the node votes again
     PAXOS_TRACE_DAMAGED,   // set by the caller: slot = first lost decided slot (P4)
-    PAXOS_TRACE_NAMED,     // peer = index that a learner gets in this ballot (M2)
     PAXOS_TRACE_MEMBER,    // this learner became a member; slot = length (M4)
     PAXOS_TRACE_PULL,      // this node needs a snapshot of this slot from `peer` (S6)
     PAXOS_TRACE_ADMITTED,  // peer = member that this node's new Config has added ...
@@ -324,8 +319,7 @@ struct paxos_view {
     cs_slot sync_length; // leader: S_b
     bool can_propose;    // leader, phase 1 done, window open, not handing over
     bool wants_entry;    // leader: any entry, to test the members' disks (Z12)
-    bool can_switch;     // leader: every member has promised its ballot (Z11)
-    bool is_switched;    // members can be changed
+    bool knows_members;  // it has had a leader, or has heard a member that had one
     uint32_t members;    // mask, in paxos_latest_of(); before forming, the founders
     uint32_t voters;     // those of them that have a vote
     uint32_t peers;      // mask: other nodes that messages are exchanged with

@@ -64,7 +64,7 @@ struct paxos_config {
     uint32_t started;           // 1 once START is durable; no voting before that (C8)
     uint32_t is_guest;          // 1: this node is a learner and does not vote (M1)
     uint32_t node[PAXOS_MEMBERS_MAX];  // by member index
-    uint32_t named[PAXOS_MEMBERS_MAX]; // round that appointed each member (M2), or 0
+    uint32_t named[PAXOS_MEMBERS_MAX]; // 0; in old data, the appointing round (Z19)
     struct paxos_id incarnation[PAXOS_MEMBERS_MAX]; // by member index
     // All of the following are 0 until the first change of members (Z1).
     uint32_t generation; // the number of changes
@@ -113,8 +113,8 @@ enum paxos_message_type {
     PAXOS_FETCH,
     PAXOS_ENTRIES,
     PAXOS_HANDOVER,
-    PAXOS_PREPARE_MEMBERS, // PREPARE with a Config, once a learner was appointed (M3)
-    PAXOS_MEMBERS,         // the sender's Config; a learner asks to be appointed
+    PAXOS_PREPARE_MEMBERS, // a PREPARE of release 0.10.0; only received
+    PAXOS_MEMBERS,         // shows which directory replies at an address (Z6)
     PAXOS_OFFER,           // the slots of a FETCH remain only in a snapshot (S6)
     PAXOS_ROSTER,          // the sender's Config, or its application to join (Z5)
     PAXOS_CHANGE,          // asks the leader to change a member (Z6)
@@ -191,7 +191,7 @@ struct paxos_prepare {
 };
 
 struct paxos_members {
-    struct paxos_config config; // is_guest: the sender asks to be appointed (M2)
+    struct paxos_config config; // is_guest: no Config lists the sender yet (M1)
     uint64_t asks;              // not 0: the receiver echoes it in `answers`
     uint64_t answers;           // 0: not a reply
 };

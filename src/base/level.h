@@ -38,7 +38,7 @@ enum {
     LEVEL_RANGES = 4,
     // The state of etcd's API: numbered leases, the compaction mark, and the nodes' URLs.
     LEVEL_ETCD = 4,
-    // Members can be added and removed. The slot that raises the level is the switch (Z11).
+    // Members can be added and removed.
     LEVEL_MEMBERS = 5,
     // The keys that a list in a transaction only counts are not visited keys.
     LEVEL_FREE_COUNTS = 6,

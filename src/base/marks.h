@@ -24,7 +24,6 @@
     X(A3, "an Accept of entries already held")                                           \
     X(R4, "a read waits for its minimum revision")                                       \
     X(C8, "a node confirms its Config again")                                            \
-    X(M3, "a Prepare with an older Config is refused")                                   \
     X(Z5, "the holder of a later Config falls silent")                                   \
     X(Z6, "a change is dropped for lack of promises")                                    \
     X(W3, "a read of the open log finds lost slots")

@@ -39,20 +39,11 @@ void changes_maybe_settle(struct paxos_core *core)
     }
 }
 
-bool changes_can_switch(const struct paxos_core *core)
-{
-    uint32_t promised = 1u << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        promised |= (uint32_t)core->peers[seat].has_promised << seat;
-    }
-    return core->role == PAXOS_LEADER && (known_members_in_config(core) & ~promised) == 0;
-}
-
 static bool may_change(const struct paxos_core *core)
 {
-    return changes_is_settled(core) && core->roster.is_switched &&
-           core->proposer.handover_target == NO_SEAT && !core->election.is_resigning &&
-           core->election.is_happy && core->now_ms >= core->roster.change_again_ms &&
+    return changes_is_settled(core) && core->proposer.handover_target == NO_SEAT &&
+           !core->election.is_resigning && core->election.is_happy &&
+           core->now_ms >= core->roster.change_again_ms &&
            core->effects->persist.kind == PAXOS_PERSIST_NONE;
 }
 
@@ -395,7 +386,7 @@ static void answer(struct paxos_core *core, struct paxos_change change)
 void changes_request(struct paxos_core *core, const struct paxos_change *change)
 {
     uint32_t leader = core_seat_of(core, core->election.leader);
-    if (!core->roster.is_switched || !is_sound(change)) {
+    if (!is_sound(change)) {
         return;
     }
     if (core->role == PAXOS_LEADER) {

@@ -1,7 +1,7 @@
 #include "paxos/core.h"
 
 /*
- * The exchange of Configs after the switch (Z5), and what a node concludes about itself from them:
+ * The exchange of Configs (Z5), and what a node concludes about itself from them:
  * that it can join (Z6), that it was removed (Z7), or that its directory is out of date (Z8).
  */
 
@@ -44,8 +44,7 @@ static bool is_contact(const struct paxos_core *core, const struct paxos_message
 
 static void reply(struct paxos_core *core, const struct paxos_message *message)
 {
-    if (core->roster.is_switched && core->is_start_durable &&
-        core->config.is_guest == 0) {
+    if (core->is_start_durable && core->config.is_guest == 0) {
         fill(core, core_reply_roster(core, message->from));
     }
 }
@@ -56,7 +55,7 @@ void config_exchange_answer_stranger(struct paxos_core *core,
     // Each running node sends one of these regularly.
     bool is_call = message->type == PAXOS_HELLO || message->type == PAXOS_HEARTBEAT ||
                    (message->type == PAXOS_MEMBERS && message->members.answers == 0);
-    // A contact that moved before it knew of the switch is called in vain, and sends no card (Z9).
+    // A contact that has moved is called in vain, and sends no card (Z9).
     bool is_unreached = message->type != PAXOS_HEARTBEAT &&
                         !mask_has(known_members_answering(core), message->from);
     if (is_call && (is_unreached || !is_contact(core, message))) {
@@ -91,7 +90,6 @@ static void maybe_go_alone(struct paxos_core *core)
     config->incarnation[own] = incarnation;
     config->founders = config->generation > 0 ? incarnation.high ^ incarnation.low : 0;
     config->is_guest = 0;
-    core->known = *config;
     core->role = PAXOS_FOLLOWER;
     core->election.fast_rounds = FAST_ROUNDS;
     core->election.round_end_ms = core->now_ms;
@@ -113,11 +111,9 @@ void config_exchange_tick(struct paxos_core *core)
     core->roster.next_ms = core->now_ms + core->settings.resend_ms;
     known_members_expire(core);
     maybe_go_alone(core);
+    appointments_tick(core);
     if (core->roster.led_until_ms != 0 && core->now_ms >= core->roster.led_until_ms) {
         note_obstacle(core, PAXOS_OBSTACLE_NO_LEADER); // the last reason is out of date
-    }
-    if (!core->roster.is_switched) {
-        return; // earlier releases cannot read a ROSTER
     }
     // A peer that does not answer may not know this node. The leader needs news to promote it (Z6).
     uint32_t answering = known_members_answering(core);
@@ -249,7 +245,7 @@ static bool is_foreign(const struct paxos_core *core, const struct paxos_config 
         return !id_is_none(core->settings.origin) || // (C9)
                (heard != own && !id_equal(heard->cluster_id, config->cluster_id));
     }
-    // A stale directory may predate the last appointment (M2). A single founder never makes one.
+    // A stale directory may predate the last appointment (Z19). A single founder never made one.
     bool knows_founders =
         own->is_guest == 0 || own->generation > 0 || own->member_count == 1;
     return !id_equal(own->cluster_id, config->cluster_id) ||
@@ -295,10 +291,6 @@ static void hear_foreign(struct paxos_core *core, const struct paxos_message *me
                                : !core->settings.is_restored;
     if (is_alone && is_called && is_wrong) {
         core_halt(core, PAXOS_HALT_CALLED, message->from);
-    } else if (is_same_id && own->generation == 0 && own->member_count > 1 &&
-               message->roster.is_settled != 0 && !core->roster.is_switched) {
-        // The founders have changed since this directory last ran (M2).
-        core_halt(core, PAXOS_HALT_AMNESIA, message->from);
     }
 }
 
@@ -372,13 +364,16 @@ void config_exchange_receive(struct paxos_core *core, const struct paxos_message
         !id_equal(config->cluster_id, core->config.cluster_id)) {
         return;
     }
+    if (appointments_receive(core, message)) {
+        return;
+    }
     if (!is_learner && is_foreign(core, config) && !is_successor(core, roster)) {
         hear_foreign(core, message);
         return;
     }
     if (!is_learner && paxos_trusts_roster(core, message) &&
         (!id_is_none(core->config.cluster_id) || may_enter(core, message))) {
-        core->roster.is_switched = core->roster.is_called = true;
+        core->roster.is_called = true;
         hear_config(core, message);
     }
     if (config->is_guest != 0) {

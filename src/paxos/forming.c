@@ -130,7 +130,7 @@ static bool is_seat_own(const struct paxos_settings *settings,
                         const struct paxos_config *config)
 {
     uint32_t seat = settings->seat;
-    bool is_first = config->named[seat] == 0;
+    bool is_first = config->named[seat] == 0; // only old data has an appointment (Z19)
     return config->is_guest != 0 ||
            (id_equal(config->incarnation[seat], settings->incarnation) &&
             (!is_first || config->node[seat] == seat + 1));
@@ -196,7 +196,7 @@ void forming_receive_start(struct paxos_core *core, const struct paxos_message *
 {
     const struct paxos_config *config = &message->form.config;
     uint32_t seat = core->settings.seat;
-    // Only this node's index is compared: other members may have been replaced (M2).
+    // Only this node's index is compared: other members may have been replaced (Z6).
     if (core->config.started != 0 || !core->config_is_durable || config->started == 0 ||
         !id_equal(config->cluster_id, core->config.cluster_id) ||
         !id_equal(config->incarnation[seat], core->settings.incarnation)) {
@@ -233,7 +233,6 @@ void forming_persisted(struct paxos_core *core)
     core->config_token = 0;
     if (!core->config_is_durable) {
         core->config_is_durable = true;
-        core->known = core->config;
         core_trace(core, PAXOS_TRACE_FORMED, 0, core->promised, 0);
         core->next_hello_ms = core->now_ms;
         answer_form(core);

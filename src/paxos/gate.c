@@ -20,9 +20,10 @@ void gate_send_hello(struct paxos_core *core, uint32_t seat)
     struct paxos_watermark own = own_watermark(core);
     hello->author = core->settings.seat;
     hello->incarnation = core->settings.incarnation;
-    // An empty learner knows the cluster id from the nodes that appointed it.
-    hello->cluster_id =
-        core->config_is_durable ? core->config.cluster_id : core->known.cluster_id;
+    // An empty learner knows the cluster id from the members that it hears.
+    if (core->config_is_durable || core->config.is_guest != 0) {
+        hello->cluster_id = paxos_latest_of(core)->cluster_id;
+    }
     hello->boot = own.boot;
     hello->nonce = core->settings.nonce;
     hello->block = own.block;
@@ -42,8 +43,7 @@ void gate_tick(struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (mask_has(peers, seat) && is_unnamed) {
             members_ask(core, seat);
-        }
-        if (mask_has(peers, seat) && (!is_unnamed || members_hears_its_name(core))) {
+        } else if (mask_has(peers, seat)) {
             rivals_greet(core, seat);
         }
     }
@@ -82,25 +82,6 @@ static bool is_member(const struct paxos_core *core, const struct paxos_hello *h
                                                    hello->author, hello->incarnation);
 }
 
-/* True if this node has heard of the author's appointment (M2), but has not stored it. */
-static bool is_appointee(const struct paxos_core *core, const struct paxos_hello *hello)
-{
-    return core->config_is_durable && !core->roster.is_switched &&
-           !is_member(core, hello) &&
-           id_equal(core->known.incarnation[hello->author], hello->incarnation);
-}
-
-static void note_appointee(struct peer *peer,
-                           struct paxos_id incarnation,
-                           struct paxos_watermark shown)
-{
-    if (!id_equal(peer->appointee, incarnation)) {
-        peer->appointee = incarnation;
-        peer->appointee_seen = (struct paxos_watermark){0};
-    }
-    raise_watermark(&peer->appointee_seen, shown);
-}
-
 /*
  * Records the author's process. Processes on copies of one directory have the same
  * incarnation and possibly the same boot number, but never the same nonce (G4). A wiped directory
@@ -109,8 +90,7 @@ static void note_appointee(struct peer *peer,
 static void note_nonce(struct paxos_core *core, const struct paxos_hello *hello)
 {
     struct peer *peer = &core->peers[hello->author];
-    if (core->config_is_durable && !is_member(core, hello) &&
-        !is_appointee(core, hello)) {
+    if (core->config_is_durable && !is_member(core, hello)) {
         return;
     }
     bool is_new_directory = !id_equal(hello->incarnation, peer->nonce_incarnation);
@@ -154,15 +134,10 @@ gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t t
     // A learner may remember too little of the author, so it vouches for no node (M1).
     if (core->config_is_durable && core->config.is_guest == 0) {
         reply->known_incarnation =
-            is_appointee(core, hello)
-                ? hello->incarnation
-                : known_members_at(core, hello->author)->incarnation[hello->author];
+            known_members_at(core, hello->author)->incarnation[hello->author];
     }
     if (is_member(core, hello) && core->config.is_guest == 0) {
         reply->seen = peer->seen;
-    } else if (id_equal(peer->appointee, hello->incarnation) &&
-               core->config.is_guest == 0) {
-        reply->seen = peer->appointee_seen;
     }
     return reply;
 }
@@ -248,9 +223,6 @@ void gate_receive_hello(struct paxos_core *core, const struct paxos_message *mes
     struct paxos_watermark shown = {.boot = hello->boot,
                                     .block = hello->block,
                                     .promised = hello->promised};
-    if (is_appointee(core, hello)) {
-        note_appointee(&core->peers[hello->author], hello->incarnation, shown);
-    }
     if (!is_member(core, hello)) {
         return;
     }
@@ -310,7 +282,8 @@ bool gate_is_vouched(const struct paxos_core *core)
 static void count_voucher(struct paxos_core *core, const struct paxos_hello_reply *reply)
 {
     uint32_t author = reply->author;
-    if (!id_equal(reply->author_incarnation, core->known.incarnation[author])) {
+    if (!id_equal(reply->author_incarnation,
+                  known_members_at(core, author)->incarnation[author])) {
         return;
     }
     core->peers[author].vouched = true;
@@ -318,6 +291,12 @@ static void count_voucher(struct paxos_core *core, const struct paxos_hello_repl
         core->role = PAXOS_FOLLOWER;
         core_trace(core, PAXOS_TRACE_GATE_OPEN, author, core->promised, core->log.length);
     }
+}
+
+static bool is_listed(const struct paxos_core *core)
+{
+    uint32_t seat = core->settings.seat;
+    return config_lists(known_members_at(core, seat), seat, core->settings.incarnation);
 }
 
 /* Handles a reply to Hello while this node has no Config yet (C8). */
@@ -344,7 +323,7 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
         core_halt(core, PAXOS_HALT_AMNESIA, reply->author);
         return;
     }
-    if (members_hears_its_name(core) && id_is_none(core->config.cluster_id)) {
+    if (is_listed(core) && id_is_none(core->config.cluster_id)) {
         count_voucher(core, reply);
     }
     struct peer *peer = &core->peers[reply->author];
@@ -404,15 +383,11 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
         return;
     }
     if (!id_equal(reply->author_cluster_id, core->config.cluster_id) ||
-        !members_hears_its_name(core)) {
-        return;
+        !is_listed(core) ||
+        !id_equal(reply->known_incarnation, core->settings.incarnation)) {
+        return; // one side does not know the current member yet; ROSTERs settle that (Z5)
     }
-    if (!id_equal(reply->known_incarnation, core->settings.incarnation)) {
-        // One side does not know the current member at this index yet. The Configs settle it (M5).
-        if (is_known && !core->roster.is_switched) {
-            members_ask(core, reply->author);
-        }
-    } else if (reply->twin_nonce != 0) {
+    if (reply->twin_nonce != 0) {
         hear_of_twin(core, reply);
     } else if (remembers_more(core, &reply->seen)) {
         core_halt(core, PAXOS_HALT_AMNESIA, reply->author);
@@ -444,7 +419,8 @@ bool gate_admit(struct paxos_core *core, const struct paxos_message *message)
                     config_lists(known_members_at(core, message->from), message->from,
                                  message->from_incarnation) &&
                     id_equal(message->to_incarnation, core->settings.incarnation);
-    if (!is_named || message->epoch != core->config.epoch) {
+    if (!is_named || message->epoch != core->config.epoch ||
+        !appointments_admit(core, message->from)) {
         return false;
     }
     if (rivals_is_one(core, message->from, message->from_incarnation, message->boot)) {

@@ -101,12 +101,9 @@ static bool replace(struct paxos_core *core,
     }
     core->config = *own;
     core->roster.hearsay = *hearsay;
-    core->roster.is_switched = true;
-    core->known.cluster_id = paxos_latest_of(core)->cluster_id;
     bool has_lost = false;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         struct paxos_id contact = known_members_at(core, seat)->incarnation[seat];
-        core->known.incarnation[seat] = contact;
         if (!id_equal(before[seat], contact)) {
             has_lost = has_lost || !id_is_none(before[seat]);
             forget(core, seat);

@@ -20,6 +20,7 @@ static const char *const HALT_NAMES[] = {
     [PAXOS_HALT_REMOVED] = "removed",
     [PAXOS_HALT_RESEATED] = "reseated",
     [PAXOS_HALT_CALLED] = "called",
+    [PAXOS_HALT_APPOINTMENT] = "appointment",
 };
 
 static const char *const TRACE_NAMES[] = {
@@ -31,10 +32,10 @@ static const char *const TRACE_NAMES[] = {
     [PAXOS_TRACE_HANDOVER] = "handover",   [PAXOS_TRACE_NACKED] = "nacked",
     [PAXOS_TRACE_FAULTY] = "faulty",       [PAXOS_TRACE_REPAIRED] = "repaired",
     [PAXOS_TRACE_WHOLE] = "whole",         [PAXOS_TRACE_DAMAGED] = "damaged",
-    [PAXOS_TRACE_NAMED] = "named",         [PAXOS_TRACE_MEMBER] = "member",
-    [PAXOS_TRACE_PULL] = "pull",           [PAXOS_TRACE_ADMITTED] = "admitted",
-    [PAXOS_TRACE_PROMOTED] = "promoted",   [PAXOS_TRACE_DEMOTED] = "demoted",
-    [PAXOS_TRACE_REMOVED] = "removed",     [PAXOS_TRACE_ALONE] = "alone",
+    [PAXOS_TRACE_MEMBER] = "member",       [PAXOS_TRACE_PULL] = "pull",
+    [PAXOS_TRACE_ADMITTED] = "admitted",   [PAXOS_TRACE_PROMOTED] = "promoted",
+    [PAXOS_TRACE_DEMOTED] = "demoted",     [PAXOS_TRACE_REMOVED] = "removed",
+    [PAXOS_TRACE_ALONE] = "alone",
 };
 
 static const char *name_in(const char *const *names, size_t count, uint32_t index)

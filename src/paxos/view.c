@@ -15,7 +15,7 @@ static uint32_t find_voters(const struct paxos_core *core)
 static bool is_quorum_heard(const struct paxos_core *core)
 {
     if (core->role == PAXOS_FORMING || members_is_unnamed(core)) {
-        return true; // requests wait until the cluster forms or this node is appointed
+        return true; // requests wait until the cluster forms or this node is admitted
     }
     if (core->election.is_happy) {
         return true; // its leader hears one: in a star topology every node can serve
@@ -66,8 +66,8 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         .sync_length = core->role == PAXOS_LEADER ? core->proposer.sync_length : 0,
         .can_propose = leader_can_propose(core, 0),
         .wants_entry = member_health_wants_entry(core),
-        .can_switch = !core->roster.is_switched && changes_can_switch(core),
-        .is_switched = core->roster.is_switched,
+        .knows_members = core->roster.is_called || core->accepted.round != 0 ||
+                         core->config.generation > 0,
         .members = known_members_in_config(core),
         .voters = known_members_voters(core),
         .peers = known_members_peers(core),

@@ -8,11 +8,8 @@
 static void choose(struct dialing *dialing, uint32_t method)
 {
     dialing->method = method;
-    dialing->is_common = false;
-    dialing->was_denied = false;
     if (method != DIALING_PLAIN) {
         CHECK(dialing->keys != NULL);
-        dialing->is_common = dialing->keys->is_switched;
         memcpy(dialing->server_key, dialing->keys->public_keys[method][dialing->seat],
                CURVE_KEY_BYTES);
     }
@@ -40,9 +37,7 @@ void dialing_prepare(const struct dialing *dialing, void *dealer)
         socket_set(dealer, ZMQ_CURVE_SERVER, 0); // selects the NULL mechanism
         return;
     }
-    const struct peer_keys *keys = dialing->keys;
-    const struct curve_pair *own =
-        &(dialing->is_common ? keys->common : keys->own)[dialing->method];
+    const struct curve_pair *own = &dialing->keys->common[dialing->method];
     set_key(dealer, ZMQ_CURVE_PUBLICKEY, own->public_key);
     set_key(dealer, ZMQ_CURVE_SECRETKEY, own->secret_key);
     set_key(dealer, ZMQ_CURVE_SERVERKEY, dialing->server_key);
@@ -64,14 +59,8 @@ bool dialing_follow_keys(struct dialing *dialing)
     return false;
 }
 
-bool dialing_is_tentative(const struct dialing *dialing)
-{
-    return dialing->is_common && !dialing->keys->is_switched;
-}
-
 void dialing_succeed(struct dialing *dialing)
 {
-    dialing->was_denied = false;
     dialing->streak = (struct dialing_streak){0};
 }
 
@@ -99,12 +88,6 @@ static uint32_t next_method(const struct dialing *dialing)
 uint64_t
 dialing_fail(struct dialing *dialing, enum dialing_failure failure, uint64_t now_ms)
 {
-    if (failure == DIALING_DENIED && dialing->method != DIALING_PLAIN &&
-        !dialing->was_denied) {
-        dialing->was_denied = true;
-        dialing->is_common = !dialing->is_common;
-        return now_ms;
-    }
     struct dialing_streak *streak = &dialing->streak;
     if (streak->count == 0 || now_ms >= streak->last_ms + DIALING_MEMORY_MS) {
         *streak = (struct dialing_streak){.first_ms = now_ms};
@@ -170,11 +153,10 @@ bool dialing_explain(const struct dialing *dialing,
     if (dialing->keys == NULL) {
         explain_without_secret(failure, name, out);
     } else if (failure == DIALING_DENIED) {
-        error_add(
-            out,
-            "%s has the same secret, but knows no other node named %s. Use the same "
-            "node names in the configuration of all nodes, and check --node",
-            name, dialing->keys->own_name);
+        error_add(out,
+                  "%s has the same secret, but denies this node's key: it runs a release "
+                  "before 0.5.0. Stop all nodes, and upgrade them",
+                  name);
     } else if (failure == DIALING_MISMATCH) {
         error_add(
             out,

@@ -36,8 +36,6 @@ struct dialing {
     uint32_t seat;                // of the peer
     bool allows_plain;
     uint32_t method;
-    bool is_common;                      // the method uses the common key
-    bool was_denied;                     // ... after the peer has denied the other one
     uint8_t server_key[CURVE_KEY_BYTES]; // of the method, unless that is plain
     struct dialing_streak {              // the failures since the last success
         uint32_t count;
@@ -60,14 +58,8 @@ void dialing_prepare(const struct dialing *dialing, void *dealer);
 /* Call it when the keys have changed. False: the line in use is gone, so disconnect. */
 bool dialing_follow_keys(struct dialing *dialing);
 
-/*
- * True if a completed handshake is no success yet: the peer does not know this node's name, and no
- * node has reported that members can change.
- */
-bool dialing_is_tentative(const struct dialing *dialing);
-
 void dialing_succeed(struct dialing *dialing);
-/* Moves on to the next key or method. Returns the time at which to try it. */
+/* Moves on to the next method. Returns the time at which to try it. */
 uint64_t
 dialing_fail(struct dialing *dialing, enum dialing_failure failure, uint64_t now_ms);
 

@@ -47,17 +47,13 @@ bool peer_keys_refresh(struct peer_keys *keys)
     return true;
 }
 
-bool peer_keys_find(const struct peer_keys *keys,
-                    const uint8_t key[CURVE_KEY_BYTES],
-                    uint32_t *out_seat)
+bool peer_keys_admit(const struct peer_keys *keys, const uint8_t key[CURVE_KEY_BYTES])
 {
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         if (has_name(keys, seat) &&
             memcmp(keys->public_keys[0][seat], key, CURVE_KEY_BYTES) == 0) {
-            *out_seat = seat;
             return true;
         }
     }
-    *out_seat = PEERS_NO_SEAT;
     return memcmp(keys->common[0].public_key, key, CURVE_KEY_BYTES) == 0;
 }

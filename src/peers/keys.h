@@ -2,7 +2,7 @@
  * keys.h - the CURVE keys of all nodes, for each line of the secret file.
  *
  * Both ends of a connection use keys of the same line, which is the listening node's first. A node
- * listens with the key of its name. It dials with that, or with the common key of all nodes.
+ * listens with the key of its name, and dials with the common key of all nodes.
  *
  * Thread: any; each thread needs its own struct peer_keys.
  */
@@ -12,13 +12,12 @@
 #include "base/curve.h"
 #include "crypto/keyring.h"
 
-enum { PEERS_SEATS_MAX = 7, PEERS_NO_SEAT = PEERS_SEATS_MAX, PEERS_NAME_BYTES = 64 };
+enum { PEERS_SEATS_MAX = 7, PEERS_NAME_BYTES = 64 };
 
 struct peer_keys {
     struct keyring *keyring;
     const char *own_name;
     char names[PEERS_SEATS_MAX][PEERS_NAME_BYTES]; // of the peers; "": none
-    bool is_switched;                              // see peers_switch()
     uint64_t generation;
     struct secrets secrets;
     struct curve_pair own[SECRETS_MAX];
@@ -38,11 +37,9 @@ void peer_keys_set_name(struct peer_keys *keys, uint32_t seat, const char *name)
 bool peer_keys_refresh(struct peer_keys *keys);
 
 /*
- * True if the key may connect to this node: it is of the first line, and is a peer's or the common
- * one. The common key has PEERS_NO_SEAT.
+ * True if the key may connect to this node: it is of the first line, and is the common one or a
+ * peer's. A node of release 0.10.0 may dial with the latter until it has applied its log.
  */
-bool peer_keys_find(const struct peer_keys *keys,
-                    const uint8_t key[CURVE_KEY_BYTES],
-                    uint32_t *out_seat);
+bool peer_keys_admit(const struct peer_keys *keys, const uint8_t key[CURVE_KEY_BYTES]);
 
 #endif

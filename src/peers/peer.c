@@ -59,7 +59,6 @@ struct peer {
     uint64_t tried_ms;   // of the last dial, monitor event or maybe_redial()
     struct attempt {     // the dealer's current TCP connection
         uint64_t connected_ms;
-        uint64_t established_ms;
         bool is_established; // its handshake has succeeded
         bool is_open;        // ... and it has not closed since
         enum dialing_failure failure;
@@ -334,9 +333,8 @@ static void take_name(struct peer *peer, zmq_msg_t *message)
     peer->is_looped = peer->is_looped || bytes == 0; // its own name query
     bool is_expected = strcmp(name, peer->name) == 0;
     peer->is_state_logged = true;
-    // The response may come from a tentative connection that this node has just closed.
-    bool is_usable = !has_keys(peer) || (peer->attempt.is_established &&
-                                         !dialing_is_tentative(&peer->dialing));
+    // The response may come from a connection that this node has just closed.
+    bool is_usable = !has_keys(peer) || peer->attempt.is_established;
     if (is_expected && !peer->is_up && is_usable) {
         peer->is_up = true;
         peer->is_secure = suffix_bytes > 0;
@@ -418,7 +416,6 @@ static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
         peer->has_connected = true;
     } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
         attempt->is_established = true;
-        attempt->established_ms = peer->now_ms;
     } else if (event == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) {
         attempt->failure = DIALING_DENIED;
     } else if (event == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL &&
@@ -482,9 +479,7 @@ bool peer_receive_lost(struct peer *peer)
             is_refused = false;
             // The response shows whether the peer is too old, before an election can involve it.
             (void)zmq_send(peer->dealer, "", 0, ZMQ_DONTWAIT);
-            if (!dialing_is_tentative(&peer->dialing)) {
-                dialing_succeed(&peer->dialing);
-            }
+            dialing_succeed(&peer->dialing);
         }
     }
     take_responses(peer);
@@ -571,16 +566,6 @@ static void maybe_redial(struct peer *peer)
     }
 }
 
-/* A peer that can change members would have replied by now. This one drops the frames. */
-static void maybe_end_tentative(struct peer *peer)
-{
-    if (dialing_is_tentative(&peer->dialing) && peer->attempt.is_established &&
-        peer->now_ms >= peer->attempt.established_ms + DIALING_QUIET_MS) {
-        peer->attempt.is_established = false;
-        take_refusal(peer, DIALING_DENIED);
-    }
-}
-
 void peer_reconnect(struct peer *peer, uint64_t now_ms)
 {
     if (peer->now_ms == 0) { // peer_open() has no clock
@@ -592,7 +577,6 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     }
     peer->now_ms = now_ms;
     take_responses(peer);
-    maybe_end_tentative(peer);
     if (peer->dial_at_ms != 0 && now_ms >= peer->dial_at_ms) {
         dial(peer);
     }

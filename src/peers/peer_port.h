@@ -42,8 +42,7 @@ struct polled_socket *peer_port_socket(struct peer_port *port);
 
 /*
  * Returns false if no frame is pending. The frame is valid until the next call. With CURVE its
- * sender has the current secret, and until the switch it is the node that the frame names. An empty
- * frame asks for peer_port_send_name().
+ * sender has the current secret. An empty frame asks for peer_port_send_name().
  */
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame);
 /* Takes the last frame's attachment. NULL: it has none. */

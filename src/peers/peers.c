@@ -160,11 +160,6 @@ void peers_route(struct peers *peers,
     peers->reconnect_at_ms = 0; // begins the lookup of a host name
 }
 
-void peers_switch(struct peers *peers)
-{
-    peers->keys.is_switched = true;
-}
-
 /*
  * A listener is unreachable from other machines if it is on a loopback address, unless the
  * configuration advertises another address, which must then be forwarded to it. The same holds if

@@ -52,11 +52,6 @@ void peers_route(struct peers *peers,
                  uint32_t seat,
                  const char *name,
                  const char *address);
-/*
- * Call it once members can change (Z11). From then on, a node with the secret may send from any
- * seat and under any name.
- */
-void peers_switch(struct peers *peers);
 
 /* Poll this socket for input, then call peers_receive(). */
 struct polled_socket *peers_socket(const struct peers *peers);

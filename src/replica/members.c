@@ -567,7 +567,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
     bool is_at_home = !replica->settings.core.has_moved ||
                       (replica->view.role >= PAXOS_FOLLOWER &&
                        paxos_config_of(replica->core)->is_guest == 0);
-    if (!members->is_stored && replica->view.is_switched && is_at_home &&
+    if (!members->is_stored && replica->view.knows_members && is_at_home &&
         replica->callbacks.store_book != NULL) {
         members->is_stored = true;
         replica->callbacks.store_book(replica->callbacks.context, &members->book);

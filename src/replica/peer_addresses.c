@@ -214,8 +214,7 @@ static uint32_t find_unreached(const struct replica *replica)
 uint32_t replica_awaited_voters(const struct replica *replica)
 {
     bool is_over = replica->members.is_in_touch || replica->view.leader_seat == NO_SEAT;
-    // Before the switch no node says whom it hears.
-    return is_over || !replica->view.is_switched ? 0 : find_unreached(replica);
+    return is_over ? 0 : find_unreached(replica);
 }
 
 void peer_addresses_note_step(struct replica *replica)

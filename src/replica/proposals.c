@@ -141,7 +141,6 @@ static uint32_t find_common_level(const struct replica *replica)
     return common;
 }
 
-/* The switch also needs a promise of every member (Z11). The levels below it do not wait. */
 static uint32_t find_next_level(const struct replica *replica)
 {
     uint32_t level = find_common_level(replica);
@@ -149,8 +148,7 @@ static uint32_t find_next_level(const struct replica *replica)
     if (level_max > 0 && level > level_max) {
         level = level_max;
     }
-    bool may_switch = replica->view.can_switch || replica->view.is_switched;
-    return level >= LEVEL_MEMBERS && !may_switch ? LEVEL_MEMBERS - 1 : level;
+    return level;
 }
 
 /* Release d24b885 cannot read an increase in the log, so LEVEL_FIRST applies once all report it. */
@@ -165,8 +163,8 @@ static void reach_first_level(struct replica *replica)
 bool replica_supports(const struct replica *replica, const struct command *command)
 {
     uint32_t level = kv_level(replica->kv);
-    // A node that has just joined knows of the switch before it has applied that slot.
-    if (replica->view.is_switched && level < LEVEL_MEMBERS) {
+    // A node that has just joined knows its members before it has applied the level.
+    if (replica->view.knows_members && level < LEVEL_MEMBERS) {
         level = LEVEL_MEMBERS;
     }
     return level >= LEVEL_OWN || level >= kv_level_needed(replica->kv, command);

@@ -50,7 +50,7 @@ struct replica_callbacks {
     // Frames for the seat now go to this node; `address` NULL: nowhere. It is called at the first
     // tick and on each change, before the frames that need it. Optional.
     void (*route)(void *context, uint32_t seat, const char *name, const char *address);
-    // The book has changed, and members can be changed (Z9, Z11). Optional.
+    // The book has changed, and the node knows its cluster's members (Z9). Optional.
     void (*store_book)(void *context, const struct address_book *book);
     // Completed by replica_on_durable().
     void (*append_log)(void *context, struct queued_record **record);

@@ -549,20 +549,6 @@ enum wire_status wire_unpack_head(struct cs_view bytes,
     return verify_payloads(out_frame);
 }
 
-bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat)
-{
-    struct reader reader = reader_over(bytes, true);
-    (void)reader_take_array(&reader, FRAME_FIELDS, UINT32_MAX);
-    uint64_t version = reader_take_u64(&reader, UINT64_MAX);
-    uint64_t kind = reader_take_u64(&reader, UINT64_MAX);
-    bool is_core = kind == WIRE_CORE || kind == WIRE_CORE_CHANGED;
-    if (is_core && reader_take_u64(&reader, UINT64_MAX) == PAXOS_ROSTER) {
-        return false;
-    }
-    *out_seat = (uint32_t)reader_take_u64(&reader, UINT32_MAX);
-    return !reader.has_failed && version == WIRE_VERSION;
-}
-
 const char *wire_status_text(enum wire_status status)
 {
     switch (status) {

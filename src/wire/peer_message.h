@@ -199,12 +199,6 @@ enum wire_status wire_unpack_head(struct cs_view bytes,
                                   struct cs_view attachment,
                                   struct wire_frame *out_frame);
 
-/*
- * Reads only the seat that the frame names as its sender. Returns false for a ROSTER, which any
- * node may send (Z5), and if it names none, in which case wire_unpack() fails too.
- */
-bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat);
-
 const char *wire_status_text(enum wire_status status);
 
 /* The digest for paxos_entry.digest. */

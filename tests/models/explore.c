@@ -39,7 +39,7 @@ static bool is_cut;
 static const char usage[] =
     "usage: explore [--takeovers N] [--proposals N] [--crashes N] [--doubles N]\n"
     "               [--fetches N] [--ticks N] [--reads N] [--requests N]\n"
-    "               [--guests N] [--snapshots N] [--message-entries 1|2]\n"
+    "               [--snapshots N] [--message-entries 1|2]\n"
     "               [--votes 0|1|2] [--settled 0|1] [--absent 0|1]\n"
     "               [--states-max N]\n"
     "Walks through all orders of them, deliveries and syncs. Exit code 0: no rule\n"
@@ -63,9 +63,6 @@ static void describe(const struct small_world *at,
                                         [ACTION_FETCH] = "hears of decisions of",
                                         [ACTION_TICK] = "waits",
                                         [ACTION_READ] = "reads",
-                                        [ACTION_COPY] = "is a copy, a guest",
-                                        [ACTION_EMPTY] = "is empty, a guest",
-                                        [ACTION_NAME] = "names a guest",
                                         [ACTION_INSTALL] = "gets the snapshot of"};
     int used = snprintf(out_line, line_bytes, "n%u %s", action.node, names[action.kind]);
     bool is_delivery =
@@ -207,7 +204,6 @@ static bool take_option(struct budget *budget,
                  {"--ticks", &budget->ticks},
                  {"--reads", &budget->reads},
                  {"--requests", &budget->requests},
-                 {"--guests", &budget->guests},
                  {"--snapshots", &budget->snapshots},
                  {"--message-entries", &budget->message_entries},
                  {"--votes", &budget->votes},

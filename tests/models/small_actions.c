@@ -20,25 +20,6 @@ add(struct action *actions, uint32_t *count, uint32_t kind, uint32_t node, uint3
                                           .which = (uint8_t)which};
 }
 
-static void list_guests(const struct small_world *world,
-                        uint32_t at,
-                        struct action *actions,
-                        uint32_t *count)
-{
-    const struct budget *budget = &world->budget;
-    bool may_name = budget->takeovers > 0 &&
-                    changes_is_settled((const void *)world->nodes[at].memory);
-    for (uint32_t other = 0; other < NODES && may_name; other++) {
-        if (world_is_unnamed(world, other, at)) {
-            add(actions, count, ACTION_NAME, at, other);
-        }
-    }
-    if (budget->guests > 0) {
-        add(actions, count, ACTION_COPY, at, 0);
-        add(actions, count, ACTION_EMPTY, at, 0);
-    }
-}
-
 static void list_node(const struct small_world *world,
                       uint32_t at,
                       struct action *actions,
@@ -53,8 +34,7 @@ static void list_node(const struct small_world *world,
     if (budget->proposals > 0 && view.can_propose && view.length < SLOTS_MAX) {
         add(actions, count, ACTION_PROPOSE, at, 0);
     }
-    bool is_guest = paxos_config_of((const void *)node->memory)->is_guest != 0;
-    if (budget->takeovers > 0 && view.role == PAXOS_FOLLOWER && !is_guest) {
+    if (budget->takeovers > 0 && view.role == PAXOS_FOLLOWER) {
         add(actions, count, ACTION_TAKE_OVER, at, 0);
     }
     if (budget->crashes > 0) {
@@ -63,7 +43,6 @@ static void list_node(const struct small_world *world,
             add(actions, count, ACTION_SYNC_CRASH, at, 0);
         }
     }
-    list_guests(world, at, actions, count);
     if (budget->ticks > 0) {
         add(actions, count, ACTION_TICK, at, 0);
     }

@@ -149,39 +149,6 @@ static void count_votes(struct small_world *world, uint32_t at)
     }
 }
 
-void judge_lost(struct small_world *world, uint32_t at)
-{
-    for (uint32_t i = 0; i < world->ballot_count; i++) {
-        struct led_ballot *led = &world->ballots[i];
-        for (uint32_t slot = 0; slot < SLOTS_MAX; slot++) {
-            led->lost[slot] |= led->votes[slot] & (uint8_t)(1u << at);
-            led->votes[slot] &= (uint8_t)~(1u << at);
-        }
-    }
-}
-
-/* A leader had heard of a vote that is lost since: with it this is chosen, too. */
-static void
-count_lost_votes(struct small_world *world, cs_slot slot, struct paxos_digest chain)
-{
-    for (uint32_t i = 0; i < world->ballot_count; i++) {
-        const struct led_ballot *led = &world->ballots[i];
-        uint32_t votes = led->votes[slot - 1] | led->lost[slot - 1];
-        if (same(led->chain[slot - 1], chain) && count_bits(votes) >= QUORUM) {
-            choose(world, led, slot);
-        }
-    }
-}
-
-static uint32_t has_lost(const struct small_world *world)
-{
-    bool is_any = false;
-    for (uint32_t at = 0; at < NODES; at++) {
-        is_any = is_any || world->nodes[at].incarnation.low > NODES;
-    }
-    return is_any ? 1 : 0;
-}
-
 /* I6: who voted for what is chosen has it. */
 static bool voters_hold(const struct small_world *world, cs_slot slot)
 {
@@ -240,7 +207,7 @@ void judge_disk(struct small_world *world, uint32_t at, const struct log_image *
                 "I5 a == b without all of S_b");
         require(world,
                 slot > world->decided_max ||
-                    count_holders(world, slot) >= NODES - QUORUM + 1 - has_lost(world),
+                    count_holders(world, slot) >= NODES - QUORUM + 1,
                 "I9 a decided entry on too few disks");
     }
 }
@@ -312,9 +279,6 @@ static void judge_decided(struct small_world *world, uint32_t at)
     require(world, view.decided <= view.length, "I7 decided beyond the log");
     for (cs_slot slot = 1; slot <= view.decided && world->broken == NULL; slot++) {
         const struct chosen_slot *chosen = &world->chosen[slot - 1];
-        if (!chosen->is_chosen) {
-            count_lost_votes(world, slot, chain_at(node, slot));
-        }
         require(world, chosen->is_chosen, "I9 decided without a quorum of disks");
         require(world, same(chain_at(node, slot), chosen->chain),
                 "I7 decided another entry than was chosen");

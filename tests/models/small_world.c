@@ -11,9 +11,7 @@
 enum { START_MS = 1000, RESEND_MS = 100, SYNC_US = 100, WINDOW = 2, PAYLOAD_BYTES = 10 };
 enum {
     ROUNDS_MAX = 12,    // until a node that hears one unhappy voter must have taken over
-    SILENT_MS = 3001,   // M2
     VOTE_TRIP_MS = 100, // makes every vote worth sending (A12)
-    FIRST_GUEST = 108,  // node numbers that the cores give to guests
 };
 
 static struct paxos_effects effects; // of the last step
@@ -38,14 +36,9 @@ static struct paxos_config make_config(void)
     return config;
 }
 
-static struct paxos_id guest_of(uint32_t seat)
-{
-    return (struct paxos_id){.high = 7, .low = FIRST_GUEST + seat};
-}
-
 uint32_t world_seat_of(uint32_t node_number)
 {
-    return node_number <= NODES ? node_number - 1 : node_number - FIRST_GUEST;
+    return node_number - 1;
 }
 
 /* The numbers of read requests begin at a quarter of it, and differ between processes (R3). */
@@ -109,7 +102,7 @@ static void post(struct small_world *world, uint32_t from, uint32_t number)
 /* Elections and the gate are the walk's. */
 static bool is_oracles(uint32_t type)
 {
-    return type < PAXOS_PREPARE || type == PAXOS_HANDOVER || type == PAXOS_MEMBERS;
+    return type < PAXOS_PREPARE || type == PAXOS_HANDOVER || type == PAXOS_ROSTER;
 }
 
 static cs_slot entries_after(const struct paxos_message *message)
@@ -253,25 +246,6 @@ static void open_gate(struct small_world *world, uint32_t at)
     CHECK(view_of(node).role == PAXOS_FOLLOWER);
 }
 
-bool world_is_unnamed(const struct small_world *world, uint32_t at, uint32_t to)
-{
-    const struct paxos_config *config =
-        paxos_config_of((const void *)world->nodes[to].memory);
-    return config->incarnation[at].low != world->nodes[at].incarnation.low;
-}
-
-/* A learner passes the startup check once it has heard of its appointment. True: it did so now. */
-static bool maybe_open_gate(struct small_world *world, uint32_t at)
-{
-    struct small_node *node = &world->nodes[at];
-    bool opens =
-        view_of(node).role == PAXOS_GATED && members_hears_its_name(world_core(node));
-    if (opens) {
-        open_gate(world, at);
-    }
-    return opens;
-}
-
 static struct paxos_digest chain_on_disk(const struct small_node *node, cs_slot slot)
 {
     struct paxos_digest none = {0};
@@ -326,22 +300,6 @@ static void start_node(struct small_world *world, uint32_t at)
     memset(node->memory, 0, sizeof node->memory);
     CHECK(paxos_init(node->memory, &settings, &recovered) == world_core(node));
     step(world, at, (struct paxos_event){.type = PAXOS_EVENT_TICK});
-    (void)maybe_open_gate(world, at);
-}
-
-/* M1: what it was is gone, or an earlier state of what it is now. */
-static void become_guest(struct small_world *world, uint32_t at, bool is_empty)
-{
-    struct small_node *node = &world->nodes[at];
-    struct paxos_config config = node->disk.config;
-    node->incarnation = guest_of(at);
-    config.is_guest = 1;
-    if (is_empty) {
-        memset(&node->disk, 0, sizeof node->disk);
-    }
-    node->disk.config = config;
-    judge_lost(world, at);
-    start_node(world, at);
 }
 
 /*
@@ -432,26 +390,6 @@ static void hear_rounds(struct small_world *world, uint32_t at, uint32_t from, b
     }
 }
 
-/* M2: the member is silent, and a guest answers; the third node can read what will come. */
-static void name_guest(struct small_world *world, uint32_t at, uint32_t guest)
-{
-    struct small_node *node = &world->nodes[at];
-    node->now_ms += SILENT_MS;
-    step(world, at, (struct paxos_event){.type = PAXOS_EVENT_TICK});
-    uint32_t others[] = {NODES - at - guest, guest};
-    for (uint32_t i = 0; i < 2; i++) {
-        struct paxos_message message = make_message(world, PAXOS_MEMBERS, others[i], at);
-        message.members.config = *paxos_config_of(world_core(node));
-        message.members.config.is_guest = others[i] == guest;
-        message.members.answers = nonce_of(node);
-        message.boot = world->nodes[others[i]].boot;
-        message.from_incarnation = world->nodes[others[i]].incarnation;
-        receive(world, at, &message);
-    }
-    node->now_ms += RESEND_MS;
-    step(world, at, (struct paxos_event){.type = PAXOS_EVENT_TICK});
-}
-
 /* ---- actions ---- */
 
 static void propose(struct small_world *world, uint32_t at)
@@ -512,11 +450,6 @@ static void deliver(struct small_world *world, uint32_t at, uint32_t place, bool
     }
     letter.message.entries = letter.entries;
     receive(world, at, &letter.message);
-    // A learner ignores the Prepare that appoints it until its check has passed (G2). The proposer
-    // repeats it.
-    if (maybe_open_gate(world, at)) {
-        receive(world, at, &letter.message);
-    }
 }
 
 static void read_once(struct small_world *world, uint32_t at)
@@ -578,18 +511,9 @@ void world_apply(struct small_world *world, struct action action)
         budget->reads--;
         read_once(world, at);
         break;
-    case ACTION_COPY:
-    case ACTION_EMPTY:
-        budget->guests--;
-        become_guest(world, at, action.kind == ACTION_EMPTY);
-        break;
     case ACTION_INSTALL:
         budget->snapshots--;
         install(world, at, action.which);
-        break;
-    case ACTION_NAME:
-        budget->takeovers--;
-        name_guest(world, at, action.which);
         break;
     }
     letters_drop_dead(world);

@@ -38,7 +38,6 @@ struct budget {
     uint8_t ticks;   // resend timers
     uint8_t reads;
     uint8_t requests;        // PrepareReqs that are not lost: streams that begin again
-    uint8_t guests;          // directories that turn out to be a copy, or are empty (M1)
     uint8_t snapshots;       // nodes that start again with the snapshot of another (S6)
     uint8_t message_entries; // not a budget: entries of one message, 1 or 2
     uint8_t votes; // not a budget: followers that get the leader's vote (A12), 0 to 2
@@ -95,7 +94,6 @@ struct led_ballot { // what is known of one ballot
     cs_slot length; // of its leader's log
     struct paxos_digest chain[SLOTS_MAX];
     uint8_t votes[SLOTS_MAX]; // masks of nodes, ever (I2)
-    uint8_t lost[SLOTS_MAX];  // ... whose directory is gone: perhaps they still count
 };
 
 struct chosen_slot {
@@ -128,9 +126,6 @@ enum action_kind {
     ACTION_FETCH, // `which`: the node it hears of
     ACTION_TICK,
     ACTION_READ,
-    ACTION_COPY,    // the node starts on a copy of its directory: a guest,
-    ACTION_EMPTY,   // or on an empty one
-    ACTION_NAME,    // the leader names it
     ACTION_INSTALL, // `which`: the node whose snapshot it gets
 };
 
@@ -148,8 +143,6 @@ void world_apply(struct small_world *world, struct action action);
 struct paxos_core *world_core(struct small_node *node);
 /* Of the member with this node number. */
 uint32_t world_seat_of(uint32_t node_number);
-/* Is this directory a guest that the Config of `to` does not name? */
-bool world_is_unnamed(const struct small_world *world, uint32_t at, uint32_t to);
 cs_slot world_decided_on_disk(const struct small_node *node);
 
 /* ---- small_actions.c ---- */
@@ -166,8 +159,6 @@ uint32_t letters_count(void);
 void letters_drop_dead(struct small_world *world);
 
 /* ---- small_judge.c: properties. Each sets world->broken. ---- */
-/* The votes of this node's directory, which is gone, are on no disk any more. */
-void judge_lost(struct small_world *world, uint32_t node);
 void judge_created(struct small_world *world, uint32_t node, const struct letter *letter);
 void judge_sent(struct small_world *world, uint32_t node, const struct letter *letter);
 void judge_disk(struct small_world *world, uint32_t node, const struct log_image *before);

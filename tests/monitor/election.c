@@ -57,7 +57,7 @@ void spec_election_forget(struct monitor *monitor, uint32_t seat)
     if (monitor->view.peers == 0) { // the rounds of a node alone were not seen
         monitor->election.unhappy_most++;
     }
-    // A take-over at a round's end counts the answers first, and takes the new members then (M3).
+    // A take-over at a round's end counts the answers first, and only then forgets a contact.
     if (!spec_election_takes_over(monitor) || round_begun(monitor) == 0) {
         monitor->election.heard &= ~(1u << seat);
     }
@@ -236,8 +236,7 @@ static void take_over(struct monitor *monitor, struct paxos_ballot leader, bool 
                      message->handover.target == monitor->settings.seat &&
                      ballot_equal(message->ballot, monitor->view.promised);
     bool is_changing = spec_roster_may_change(monitor);
-    bool is_naming = spec_members_names(monitor) || is_changing; // M2, Z4
-    EXPECT(monitor, RULE_E4, is_round || is_handed || is_naming,
+    EXPECT(monitor, RULE_E4, is_round || is_handed || is_changing,
            "takes over at no round's end and without a Handover");
     EXPECT(monitor, RULE_P5, monitor->view.lost_first == 0,
            "takes over with slots of unknown identity");
@@ -245,12 +244,12 @@ static void take_over(struct monitor *monitor, struct paxos_ballot leader, bool 
     EXPECT(monitor, RULE_S6, monitor->snapshots.pull.slot == 0,
            "takes over while it needs a snapshot of slot %llu",
            ull(monitor->snapshots.pull.slot));
-    if (!is_handed && !is_naming) {
+    if (!is_handed && !is_changing) {
         judge_wish(monitor, leader);
     }
     // A change may begin before or after a round ends in the same step.
     judge_ballot(monitor, is_changing ? monitor->view.leader : leader,
-                 is_round && !is_naming);
+                 is_round && !is_changing);
     EXPECT(
         monitor, RULE_E4,
         monitor->step->effects->persist.kind == PAXOS_PERSIST_PROMISE &&

@@ -116,7 +116,6 @@ static bool receive_hello(struct monitor *monitor, const struct paxos_message *m
         if (is_ignored || tells_of_twin(monitor)) {
             return true;
         }
-        spec_members_hear(monitor, hello->author);
         see(monitor, hello->author, &shown);
     }
     return true;
@@ -131,8 +130,7 @@ static bool answers_us(const struct monitor *monitor, const struct paxos_message
            !id_is_none(monitor->config.cluster_id) &&
            id_equal(reply->author_cluster_id, monitor->config.cluster_id) &&
            id_equal(reply->known_incarnation, monitor->settings.incarnation) &&
-           id_equal(monitor->members.known.incarnation[monitor->settings.seat],
-                    monitor->settings.incarnation) &&
+           is_of_seat(monitor, monitor->settings.seat, monitor->settings.incarnation) &&
            reply->about_boot == monitor->settings.boot;
 }
 
@@ -154,9 +152,7 @@ static bool receive_hello_reply(struct monitor *monitor,
     // An empty learner asks before it has the Config that admits it.
     if ((answers_us(monitor, message) || meets_us(monitor, message)) &&
         reply->about_nonce == monitor->settings.nonce &&
-        reply->author < PAXOS_MEMBERS_MAX &&
-        id_equal(reply->author_incarnation,
-                 monitor->members.known.incarnation[reply->author])) {
+        is_of_seat(monitor, reply->author, reply->author_incarnation)) {
         monitor->identity.hello_authors |= 1u << reply->author;
     }
     return true;
@@ -243,7 +239,7 @@ static void judge_start(struct monitor *monitor)
     bool is_told =
         event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_START &&
         event->message->form.config.started != 0 &&
-        // Members of other seats may have been named since (M2).
+        // Members of other seats may have been replaced since (Z6).
         id_equal(event->message->form.config.cluster_id, monitor->config.cluster_id) &&
         id_equal(event->message->form.config.incarnation[monitor->settings.seat],
                  monitor->settings.incarnation);
@@ -266,19 +262,12 @@ static void judge_config(struct monitor *monitor)
     }
     uint32_t kind = monitor->step->effects->persist.kind;
     bool is_first = id_is_none(before->cluster_id);
-    bool is_switched = monitor->step->view->is_switched &&
-                       (before->started != 0 || (is_first && after->is_guest != 0));
-    if (is_switched || spec_roster_goes_alone(monitor)) {
+    if (before->started != 0 || (is_first && after->is_guest != 0)) {
         spec_roster_judge_config(monitor);
         return;
     }
-    if (kind == PAXOS_PERSIST_PROMISE) {
-        spec_members_judge_promised(monitor);
-        return;
-    }
     if (after->is_guest != before->is_guest) {
-        bool is_joining = is_first && after->is_guest != 0 && monitor->settings.joins;
-        EXPECT(monitor, RULE_M4, is_joining || kind == PAXOS_PERSIST_SYNC,
+        EXPECT(monitor, RULE_M4, kind == PAXOS_PERSIST_SYNC,
                "becomes guest %u with a record of kind %u", after->is_guest, kind);
         return;
     }
@@ -338,9 +327,6 @@ bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *
     if (message->type == PAXOS_MEMBERS) {
         return spec_members_receive(monitor, message);
     }
-    if (message->type == PAXOS_PREPARE_MEMBERS && !monitor->step->view->is_switched) {
-        return spec_members_receive_prepare(monitor, message);
-    }
     if (!is_of_member(monitor, message)) {
         return false;
     }
@@ -358,7 +344,6 @@ bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *
         monitor->identity.direct_until_ms[message->from] =
             monitor->step->event->now_ms + monitor->settings.stall_ms;
     }
-    spec_members_hear(monitor, message->from);
     return true;
 }
 

@@ -51,7 +51,6 @@ void monitor_begin(struct monitor *monitor,
     monitor->is_known = monitor->is_known && !monitor->lost.is_active;
     spec_log_begin(monitor, recovered);
     spec_identity_begin(monitor, recovered);
-    spec_members_begin(monitor, recovered);
     spec_election_begin(monitor);
     spec_reads_begin(monitor);
     spec_snapshots_begin(monitor, recovered);

@@ -1,6 +1,6 @@
 /*
  * roster.c - changes of members: when Config may change and to what (Z1-Z4), whose Config a node
- * follows (Z5), when it leaves (Z7, Z8), and the switch to these rules (Z11).
+ * follows (Z5), and when it leaves (Z7, Z8).
  */
 #include "monitor/model.h"
 
@@ -60,8 +60,7 @@ static bool is_settled(const struct monitor *monitor)
 
 bool spec_roster_may_change(const struct monitor *monitor)
 {
-    return monitor->step->view->is_switched && spec_election_takes_over(monitor) &&
-           is_settled(monitor);
+    return spec_election_takes_over(monitor) && is_settled(monitor);
 }
 
 static const struct paxos_config *config_of(const struct monitor *monitor,
@@ -260,7 +259,7 @@ static void judge_leaving(struct monitor *monitor)
                      (monitor->step->config->is_guest != 0 ||
                       ballot_order(message->ballot, monitor->view.accepted) > 0);
     bool leaves = halt == PAXOS_HALT_REMOVED || halt == PAXOS_HALT_RESEATED ||
-                  (halt == PAXOS_HALT_REPLACED && monitor->step->view->is_switched);
+                  halt == PAXOS_HALT_REPLACED;
     EXPECT(monitor, RULE_Z7, !leaves || is_proved,
            "halts (%s) without a later, settled Config that lacks it",
            paxos_halt_name(halt));
@@ -273,15 +272,6 @@ void spec_roster_judge(struct monitor *monitor)
         monitor->roster.parent =
             is_settled(monitor) ? monitor->view.accepted : (struct paxos_ballot){0};
     }
-    EXPECT(monitor, RULE_Z11, step->view->is_switched || !monitor->view.is_switched,
-           "the switch is taken back");
-    if (!step->view->is_switched) {
-        return;
-    }
-    EXPECT(monitor, RULE_Z11,
-           monitor->view.is_switched || step->event->is_switched ||
-               received(monitor, PAXOS_ROSTER) != NULL || step->latest->generation > 0,
-           "switches, and neither its log nor a peer has");
     judge_latest(monitor);
     judge_leaving(monitor);
     if (step->effects->persist.kind == PAXOS_PERSIST_SYNC &&
@@ -343,9 +333,6 @@ void spec_roster_judge_sent(struct monitor *monitor, const struct sent *sent)
                    is_settled(monitor),
                "AcceptSync to n%u, which has no vote, before the ballot is settled",
                message->to);
-    } else if (message->type != PAXOS_PROMISE) {
-        EXPECT(monitor, RULE_Z11, monitor->step->view->is_switched,
-               "%s before the switch", sent->name);
     }
     if (message->type == PAXOS_ROSTER) {
         judge_roster(monitor, sent);

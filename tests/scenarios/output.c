@@ -74,10 +74,6 @@ void print_trace(struct world *world, int at, const struct paxos_trace *trace)
     case PAXOS_TRACE_FETCHED:
         print(world, " to slot %llu", (unsigned long long)trace->slot);
         break;
-    case PAXOS_TRACE_NAMED:
-        print(world, " a guest for n%u in ", trace->peer + 1);
-        print_ballot(world, trace->ballot);
-        break;
     case PAXOS_TRACE_PULL:
         print(world, " a snapshot of slot %llu from n%u", (unsigned long long)trace->slot,
               trace->peer + 1);

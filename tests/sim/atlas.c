@@ -39,10 +39,7 @@ bool atlas_explains_halt(const struct world *world,
         return halt == PAXOS_HALT_AMNESIA ||
                (halt == PAXOS_HALT_WIPED && !has_config(&node->shadow.durable.config));
     case LOSS_REPLACED:
-        // After the switch the members' Config is that of other founders (Z8).
-        return halt == PAXOS_HALT_REPLACED ||
-               (halt == PAXOS_HALT_AMNESIA &&
-                node->shadow.durable.config.generation == 0);
+        return halt == PAXOS_HALT_REPLACED;
     case LOSS_DOUBTED:
     case LOSS_REFUSED:
     case LOSS_NONE:

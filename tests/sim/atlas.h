@@ -24,7 +24,7 @@ enum loss {
     LOSS_WIPED,       // the disk is gone, and an empty one is in its place (G1)
     LOSS_ROLLED_BACK, // it is as it was earlier, perhaps without a trace (G2)
     LOSS_DOUBTED,     // it shows that it is perhaps not the newest (M1)
-    LOSS_REPLACED,    // another directory has its seat, though this one is whole (M5)
+    LOSS_REPLACED,    // another directory has its seat, though this one is whole (Z7)
     LOSS_REFUSED,     // so much has rotted that it cannot be used, and that was said
 };
 

@@ -89,7 +89,7 @@ static void judge_form(struct world *world,
     }
 }
 
-/* M3: under one ballot a seat is one directory, whoever counts it. */
+/* Z1: under one ballot a seat is one directory, whoever counts it. */
 static void
 judge_voter(struct world *world, struct node *node, const struct paxos_message *message)
 {
@@ -98,12 +98,12 @@ judge_voter(struct world *world, struct node *node, const struct paxos_message *
     if (atlas_same_id(*voter, (struct paxos_id){0})) {
         *voter = node->incarnation;
     } else if (!atlas_same_id(*voter, node->incarnation)) {
-        fail(world, node, "M3", message,
+        fail(world, node, "Z1", message,
              "another directory of its seat has voted under this ballot");
     }
 }
 
-/* M3: of members only what is durable is told. */
+/* I10: of members only what is durable is told. */
 static void judge_members(struct world *world,
                           const struct node *node,
                           const struct paxos_message *message)

@@ -138,12 +138,10 @@ void configs_note_accepted(struct world *world,
     if (!fact->is_leading) {
         return;
     }
-    // In generation 0 a promise may bring later members (M3). That generation is not carried, so a
-    // node keeps an overtaken first change, which has the same members.
-    bool is_first =
-        fact->config.generation == 0 &&
-        (config->generation == 0 ||
-         (config->generation == 1 && configs_differences(config, &fact->config) == 0));
+    // Generation 0 is not carried, so a node keeps an overtaken first change, which has the same
+    // members.
+    bool is_first = fact->config.generation == 0 && config->generation <= 1 &&
+                    configs_differences(config, &fact->config) == 0;
     if (!is_first && !is_same(config, &fact->config)) {
         report_fail(world, "Z1", NULL, 0, fact->ballot,
                     "seat %u accepts it with generation %u, not %u, or other members",

@@ -2,7 +2,7 @@
  * doubles.c - an old machine runs beside the one that took its place: a copy of some node's
  * disk, of any age, is started as a second process. At another address it is never heard, only
  * what it sends arrives. At the seat's address it gets all frames for its seat: once the member
- * is silent it may be named (M2), and the member is replaced (M5).
+ * is silent it may be admitted (Z6), and the member is replaced (Z7).
  */
 #include "sim/world.h"
 

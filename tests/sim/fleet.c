@@ -117,7 +117,6 @@ void fleet_wipe(struct fleet *fleet, struct machine *machine, uint64_t down_us)
     machine_crash(machine, down_us);
     sim_disk_reset(machine->disk, random_draw(&fleet->random));
     machine->next_seat = PAXOS_MEMBERS_MAX;
-    machine->level_max = fleet->level_max;
     *host = (struct fleet_host){.is_used = true,
                                 .is_stale = true,
                                 .has_url = host->has_url,
@@ -195,7 +194,7 @@ static void maybe_ask_url(struct fleet *fleet, struct machine *machine)
     }
     const struct machine *known =
         fleet->machines.is_calm ? fleet_leader(fleet) : fleet_draw_running(fleet);
-    if (known != NULL && replica_view(known->replica)->is_switched &&
+    if (known != NULL && replica_view(known->replica)->knows_members &&
         fleet_host(fleet, known)->has_config) {
         wiring_list_members(machine, known);
     } else {

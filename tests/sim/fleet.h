@@ -53,10 +53,8 @@ struct fleet {
     struct fleet_host hosts[MACHINES_MAX];
     uint32_t name_count;
     uint32_t address_count;
-    uint32_t level_max;      // of the machines that start now
     bool has_moved;          // a member, and not all others know it yet
     bool has_edited;         // settings were edited for a move
-    bool has_appointed;      // a learner, before the switch (M2)
     uint32_t trap_permille;  // of the steps of a change that a fault follows at once
     struct machine *trapped; // it has just made such a step
     uint32_t call_permille;  // of the turns

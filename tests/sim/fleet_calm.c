@@ -125,8 +125,7 @@ static const char *find_lack(struct fleet *fleet,
     }
     const struct paxos_view *view = replica_view(machine->replica);
     if (paxos_ballot_compare(view->accepted, fleet->world->judge.settled_ballot) != 0 ||
-        view->leader_seat != leader->seat ||
-        !view->is_switched != !replica_view(leader->replica)->is_switched) {
+        view->leader_seat != leader->seat) {
         return "does not follow the leader";
     }
     uint32_t intact = fleet_intact(fleet, config);
@@ -189,9 +188,7 @@ static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
         list_refused(fleet);
         const struct machine *leader = fleet_leader(fleet);
         label = "the cluster";
-        lack = leader == NULL                                ? "has no leader"
-               : !replica_view(leader->replica)->is_switched ? "does not switch"
-                                                             : NULL;
+        lack = leader == NULL ? "has no leader" : NULL;
         for (uint32_t i = 0; i < MACHINES_MAX && lack == NULL; i++) {
             lack = find_lack(fleet, &fleet->machines.at[i], leader);
             label = lack != NULL ? machine_label(&fleet->machines.at[i]) : label;

@@ -179,12 +179,11 @@ static void judge_step(void *context,
                       !atlas_same_id(config->cluster_id, judge->settled.cluster_id));
     for (uint32_t i = 0; i < effects->trace_count && !host->is_stray; i++) {
         uint32_t kind = effects->traces[i].kind;
-        fleet->has_appointed = fleet->has_appointed || kind == PAXOS_TRACE_NAMED;
         if (kind == PAXOS_TRACE_LEADING) {
             judge_leading(fleet, machine, core, view);
         } else if (kind == PAXOS_TRACE_ALONE) {
             note_alone(fleet, host);
-        } else if (kind >= PAXOS_TRACE_ADMITTED || kind == PAXOS_TRACE_NAMED) {
+        } else if (kind >= PAXOS_TRACE_ADMITTED) {
             fleet->trapped = machine;
         }
     }

@@ -160,7 +160,7 @@ static void draw_burden(struct world *world)
           is_full ? "full" : "slow", world->swarm.sync_us + world->swarm.sync_jitter_us);
 }
 
-/* Who has lost its disk knocks at everybody's door: it must become a member again (M2). */
+/* Who has lost its disk knocks at everybody's door: it must become a member again (Z6). */
 static void admit_lost(struct world *world, enum liveness_shape shape)
 {
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
@@ -258,7 +258,7 @@ void liveness_begin(struct world *world)
 
 /*
  * The old copy is switched off when this phase begins, but its last answer may still make a leader
- * name it (M2). The core then has one vote less than it was drawn with: perhaps no quorum, or no
+ * admit it (Z6). The core then has one vote less than it was drawn with: perhaps no quorum, or no
  * hub. The copy has one incarnation from now on, so this can happen only once.
  */
 void liveness_note_replaced(struct world *world, const struct node *node)
@@ -355,7 +355,7 @@ static void judge_lost(struct world *world)
             (atlas_has_forgotten(&world->nodes[i]) ||
              world->judge.settled.generation > 0) &&
             is_overdue(world)) {
-            report_fail(world, "M2", &world->nodes[i], 0, NO_BALLOT,
+            report_fail(world, "Z6", &world->nodes[i], 0, NO_BALLOT,
                         "its disk was lost, the core hears it, and it is no member yet");
         }
     }
@@ -392,7 +392,7 @@ static bool is_excused(const struct world *world, uint32_t seat)
                       keeping_is_installing(&node->keeping));
 }
 
-/* The leader names a guest just now: it prepares under its next ballot (M2). */
+/* The leader names a guest just now: it prepares under its next ballot (Z6). */
 static bool is_naming(const struct world *world)
 {
     bool is_found = false;
@@ -447,7 +447,6 @@ static bool may_change_members(const struct world *world,
                                const struct paxos_trace *trace)
 {
     return trace->kind == PAXOS_TRACE_TAKE_OVER &&
-           replica_view(node->replica)->is_switched &&
            replica_view(node->replica)->accepted.node == trace->ballot.node &&
            atlas_whole_mask(world) != (1u << world->swarm.node_count) - 1;
 }
@@ -458,8 +457,8 @@ void liveness_trace(struct world *world,
 {
     // An old leader that nobody follows any more may notice late.
     bool is_end = trace->kind == PAXOS_TRACE_STEP_DOWN && node == world->liveness.leader;
-    if (trace->kind == PAXOS_TRACE_NAMED || may_change_members(world, node, trace)) {
-        world->liveness.naming = trace->ballot; // a guest that is reached late (M2)
+    if (may_change_members(world, node, trace)) {
+        world->liveness.naming = trace->ballot; // a guest that is reached late (Z6)
     }
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         if (trace->kind == PAXOS_TRACE_HANDOVER && !can_reach(world, i, node)) {

@@ -50,7 +50,6 @@ struct machine {
         settings;       // what its file or --join=URL gives; its own card is advertised
     bool joins;         // --join
     bool is_replica;    // --replica
-    uint32_t level_max; // of its release; 0: this one
     uint32_t seat;      // of its last start
     uint32_t next_seat; // after PAXOS_HALT_RESEATED; otherwise PAXOS_MEMBERS_MAX
     struct home home;   // of its last start

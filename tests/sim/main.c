@@ -105,7 +105,6 @@ static const char usage[] =
     "  --snapshots      nodes make snapshots in every seed\n"
     "  --distant        links are long or thin in every seed\n"
     "  --tokens         clients with tokens in every seed\n"
-    "  --unswitched     learners are appointed as in release 0.4.0 in every seed\n"
     "  --heartbeat MS   this setting of server/heartbeat in every world\n"
     "  --heartbeats     only the world with another heartbeat, in every seed\n"
     "  --etcd           only the world of etcd's API, in every seed\n"
@@ -204,8 +203,6 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.is_distant = true;
     } else if (strcmp(name, "--tokens") == 0) {
         options->swarm.has_tokens = true;
-    } else if (strcmp(name, "--unswitched") == 0) {
-        options->swarm.is_unswitched = true;
     } else if (strcmp(name, "--etcd") == 0) {
         options->swarm.has_etcd = true;
     } else if (strcmp(name, "--stats") == 0) {

@@ -156,18 +156,17 @@ static void lose_disk(struct fleet *fleet, struct machine *machine)
 {
     struct fleet_host *host = fleet_host(fleet, machine);
     uint64_t kind = random_below(&fleet->random, 4);
-    bool is_switched = replica_view(machine->replica)->is_switched;
     if (!may_lose(fleet, machine)) {
         return;
     }
-    if (kind == 0 && is_switched) {
+    if (kind == 0) {
         fleet_discard(fleet, machine);
         return;
     }
     TRACE(fleet->world, NULL, "%s loses its disk", machine_label(machine));
     fleet_wipe(fleet, machine, draw_down_us(fleet));
     // Otherwise it starts with its old settings: a founder's may list former members, or none.
-    host->has_url = host->has_url || (is_switched && kind > 1);
+    host->has_url = host->has_url || kind > 1;
     machine->joins = host->has_url;
     if (host->has_url && kind == 3) {
         fleet_move(fleet, machine);
@@ -275,30 +274,6 @@ static void act(struct fleet *fleet)
     }
 }
 
-/* The founders begin below the switch, lose disks, and are upgraded one by one (M2, Z11). */
-static void upgrade(struct fleet *fleet)
-{
-    for (uint32_t i = 0; i < 6; i++) {
-        struct machine *machine = fleet_draw_running(fleet);
-        uint64_t action = random_below(&fleet->random, 5);
-        if (machine == NULL || action == 0) {
-            heal(fleet);
-        } else {
-            (action == 1 ? strike : action == 2 ? copy : lose_disk)(fleet, machine);
-        }
-        pass(fleet, random_skewed(&fleet->random, 200 * MS, 4 * SECOND));
-    }
-    fleet->level_max = 0;
-    for (uint32_t i = 0; i < fleet->machines.count; i++) {
-        fleet->machines.at[i].level_max = 0;
-        machine_crash(&fleet->machines.at[i], 50 * MS);
-        pass(fleet, random_skewed(&fleet->random, 10 * MS, SECOND));
-    }
-    if (fleet->has_appointed) {
-        FLEET_SAW(fleet, UPGRADED);
-    }
-}
-
 /* ---- a seed ---- */
 
 static bool is_formed(const struct fleet *fleet)
@@ -326,12 +301,10 @@ static void begin(struct fleet *fleet, struct world *world)
     machines->idle_heartbeat_ms = random_permille(random, 800) ? 200 : 0;
     machines->patience_min_ms =
         machines->idle_heartbeat_ms > 0 && world->seed % 2 == 0 ? 150 : 0;
-    fleet->level_max = random_permille(random, 200) && count > 2 ? LEVEL_MEMBERS - 1 : 0;
     fleet->trap_permille = (uint32_t)random_skewed(random, 20, 500);
     fleet->call_permille = CALL_PERMILLE;
     for (uint32_t i = 0; i < count; i++) {
         fleet->hosts[i].is_used = true;
-        machines->at[i].level_max = fleet->level_max;
     }
     while (!is_formed(fleet) && !world->violation.is_found) {
         fleet_turn(fleet);
@@ -349,9 +322,6 @@ bool members_run(struct world *world, uint64_t seed, bool is_tracing)
     judge_reset(&world->judge);
     begin(fleet, world);
     keep_images(fleet);
-    if (fleet->level_max != 0 && !world->violation.is_found) {
-        upgrade(fleet);
-    }
     for (uint32_t i = 0; i < ACTIONS && !world->violation.is_found; i++) {
         act(fleet);
         pass(fleet, random_skewed(&fleet->random, 20 * MS, 1500 * MS));

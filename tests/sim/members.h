@@ -1,5 +1,5 @@
 /*
- * members.h - the world of changing members (Z1-Z11), on the machines of machines.h.
+ * members.h - the world of changing members (Z1-Z9), on the machines of machines.h.
  *
  * Thread: any one at a time.
  */
@@ -28,7 +28,6 @@ struct world;
     X(CLONED, "cloned", "must", "a clone halted beside its original")                    \
     X(ALONE, "alone", "must", "a stale only voter went on")                              \
     X(CALLED, "called", "may", "a cluster of one halted")                                \
-    X(UPGRADED, "upgraded", "must", "after a learner was appointed")                     \
     X(SERVED, "served", "must", "a cluster came through all calm changes")               \
     X(BEYOND, "beyond", "may", "a disk was lost during a change, and with it the quorum")
 

@@ -320,7 +320,7 @@ void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)
 
 /*
  * An old Handover or application for a seat may end a ballot; not while none may (L4). What is
- * heard of a member that has gone keeps its seat from a guest (M2); not for seconds. Nor may
+ * heard of a member that has gone keeps its seat from a guest (Z6); not for seconds. Nor may
  * old replies make a peer that is cut off seem to answer for seconds (A11).
  */
 static bool is_too_old(struct world *world, const struct frame *frame)

@@ -111,7 +111,6 @@ static void make_settings(struct world *world,
         .history_bytes = swarm->history_bytes,
         .absence_ms = world->seed % 4 == 3 ? 2000 : 0,
         .checkpoint_slots = 16,
-        .level_max = world->now_us < swarm->upgrade_us ? LEVEL_MEMBERS - 1 : 0,
     };
     struct paxos_settings *core = &settings->core;
     core->seat = node->seat;

@@ -1,7 +1,7 @@
 /*
  * operators.c - what people do to one machine's disk: they lose it, copy it, put an old image
  * back, remove a file, put back half a backup, plug in the disk of another node. The node must
- * notice, become a guest, and vote again once it has synced (M1-M5).
+ * notice, become a guest, and vote again once it has synced (M1, M4).
  */
 #include "sim/world.h"
 

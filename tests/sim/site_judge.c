@@ -375,9 +375,7 @@ static void judge_pair(struct site *site, struct site_server *from, uint32_t ind
         from->beside = to->cluster;
         judge_steady(site, from, to);
     }
-    // Before the switch (Z11), a call does not tell the caller's Config.
-    bool is_anonymous = !replica_view(from->machine->replica)->is_switched;
-    if (warns(to) ? warns(from) || !is_successor : warns(from) && is_anonymous) {
+    if (warns(to) && (warns(from) || !is_successor)) {
         from->warned_us[index] = now_us;
     } else if (now_us > from->warned_us[index] + HEARD_US) {
         SITE_FAIL(site, "two-clusters",

@@ -36,19 +36,6 @@ draw_distance(struct swarm *swarm, uint64_t seed, const struct swarm_options *op
 
 static void draw_etcd(struct swarm *swarm, uint64_t seed);
 
-/* A third of the seeds begins below the switch; half of these stays there (Z11). */
-static void
-draw_upgrade(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
-{
-    struct random random;
-    random_init(&random, seed, 50);
-    uint64_t kind = random_below(&random, 6);
-    uint64_t time_us = random_between(&random, SECOND, swarm->safety_us);
-    swarm->upgrade_us = kind == 0 || options->is_unswitched ? NEVER
-                        : kind == 1                         ? time_us
-                                                            : 0;
-}
-
 /* Replaces the sizes and timers that were drawn. A thin link takes as long as its bytes do. */
 static void draw_server(struct swarm *swarm, uint64_t seed)
 {
@@ -98,7 +85,6 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
         swarm->operations_min = swarm->operations_min * 10 / 3; // fewer on distant links
         swarm->operation_target = (uint32_t)random_between(&random, 1100, 2000);
     }
-    draw_upgrade(swarm, seed, options);
     draw_server(swarm, seed);
     swarm->core.vote_trip_ms = server_draw_vote_trip_ms(seed);
     if (options->heartbeat_ms != 0) {

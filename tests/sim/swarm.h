@@ -81,7 +81,6 @@ struct swarm_options {
     bool has_damage;       // disks rot in every seed, not in a fifth
     bool is_distant;       // links are long or thin in every seed, not in an eighth
     bool has_tokens;       // clients use them in every seed, not in an eighth
-    bool is_unswitched;    // every seed stays below the switch, not a sixth (Z11)
     bool has_etcd;         // the world of etcd's API
     bool has_snapshots;    // they are made in every seed, not in a third
     uint32_t heartbeat_ms; // the setting server/heartbeat; 0: the timers of the world
@@ -91,7 +90,6 @@ struct swarm {
     uint64_t safety_us;      // how long the first phase is
     uint32_t operations_min; // a seed has at least so many
     uint32_t node_count;
-    uint64_t upgrade_us; // a node that starts earlier does not propose the switch (Z11)
     uint32_t client_count;
     uint32_t key_count;
     uint32_t hot_permille; // of operations on the first key

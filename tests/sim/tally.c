@@ -88,7 +88,7 @@ static void print_disks(const struct stats *stats)
     }
     line("disk", "halt-wiped", stats->halts[PAXOS_HALT_WIPED], "must", "G1");
     line("disk", "halt-amnesia", stats->halts[PAXOS_HALT_AMNESIA], "must", "G2");
-    line("disk", "halt-replaced", stats->halts[PAXOS_HALT_REPLACED], "rare", "M5");
+    line("disk", "halt-replaced", stats->halts[PAXOS_HALT_REPLACED], "rare", "Z7");
     line("disk", "halt-lost", stats->halts[PAXOS_HALT_LOST], "may",
          "tests/unit/test_paxos_faulty.c");
     line("disk", "stays-full", stats->burdens[BURDEN_FULL_DISK], "must", "of a core");

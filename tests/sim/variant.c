@@ -210,8 +210,7 @@ void variant_print(const struct variant *variant,
            options->is_distant ? " --distant" : "",
            options->has_tokens ? " --tokens" : "", options->has_damage ? " --damage" : "",
            options->has_snapshots ? " --snapshots" : "");
-    append(&out, "%s%s", options->has_etcd ? " --etcd" : "",
-           options->is_unswitched ? " --unswitched" : "");
+    append(&out, "%s", options->has_etcd ? " --etcd" : "");
     append_number(&out, "--heartbeat", options->heartbeat_ms);
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);

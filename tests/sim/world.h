@@ -265,7 +265,7 @@ struct ballot_fact { // what was done under a ballot (I1, I5)
     uint32_t holders;                 // mask: seats that have durably accepted it
     bool is_settled;                  // ... a quorum of its voters (Z4)
     struct shadow_log log;            // its proposer's; of it only the chains
-    struct paxos_id voter[NODES_MAX]; // by seat: the directory that votes under it (M3)
+    struct paxos_id voter[NODES_MAX]; // by seat: the directory that votes under it (Z1)
     cs_slot
         voted[PAXOS_MEMBERS_MAX]; // how far nodes had voted under it when they left it
 };
@@ -306,7 +306,7 @@ struct liveness {
     bool is_measured;           // until it has a leader: nothing has to be mended first
     bool begins_again;          // an earlier fault has struck the core late
     bool is_judged;             // the bound is over
-    struct paxos_ballot naming; // the last one that named a guest (M2)
+    struct paxos_ballot naming; // the last one that named a guest (Z6)
     const struct node *leader;  // then
     bool was_thin;              // too few operations at the last look
     bool probe_done[NODES_MAX];

@@ -56,6 +56,6 @@ like "the killed node had two lives" "steps-$leader: [0-9]+ steps in 2 lives" "$
 for what in 'step +TICK' 'step +PERSISTED' 'step +PROPOSE' 'step +READ' 'message +PREPARE' \
     'message +PROMISE' 'message +ACCEPT_SYNC' 'message +ACCEPT' 'message +ACCEPTED' 'message +READ' \
     'rule +A3' 'rule +A5' 'rule +A6' 'rule +P1' 'rule +P2' 'rule +D1' 'rule +R1' 'rule +E4' \
-    'rule +G2' 'rule +I11' 'rule +Z1' 'rule +Z3' 'rule +Z4' 'rule +Z7' 'rule +Z11'; do
+    'rule +G2' 'rule +I11' 'rule +Z1' 'rule +Z3' 'rule +Z4' 'rule +Z7'; do
     like "judged: $what" "$what +[1-9][0-9]*( |\$)" "$verdict"
 done

@@ -55,25 +55,6 @@ static void each_method_is_tried_before_a_pause(void **state)
     assert_int_equal(dialing.method, DIALING_PLAIN);
 }
 
-static void a_denied_key_is_followed_by_the_other_of_its_line(void **state)
-{
-    (void)state;
-    struct peer_keys keys = make_keys("ab");
-    struct dialing dialing;
-    for (int i = 0; i < 2; i++) {
-        keys.is_switched = i == 1;
-        dialing_init(&dialing, &keys, 1, false);
-        assert_int_equal(dialing.is_common, keys.is_switched);
-        assert_int_equal(dialing_fail(&dialing, DIALING_DENIED, START_MS), START_MS);
-        assert_int_equal(dialing.is_common, !keys.is_switched);
-        assert_int_equal(dialing_is_tentative(&dialing), !keys.is_switched);
-        assert_int_equal(dialing.server_key[0], 'a');
-        (void)dialing_fail(&dialing, DIALING_DENIED, START_MS);
-        assert_int_equal(dialing.is_common, keys.is_switched);
-        assert_int_equal(dialing.server_key[0], 'b');
-    }
-}
-
 static void a_line_stays_in_use_when_it_moves(void **state)
 {
     (void)state;
@@ -127,7 +108,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_method_is_tried_before_a_pause),
-        cmocka_unit_test(a_denied_key_is_followed_by_the_other_of_its_line),
         cmocka_unit_test(a_line_stays_in_use_when_it_moves),
         cmocka_unit_test(only_failures_that_persist_are_reported),
         cmocka_unit_test(a_mismatch_is_explained_by_the_own_mode),

@@ -148,10 +148,6 @@ static void the_first_change_keeps_the_members(void **state)
     ack(&rig, SECOND);
     talk(&rig, ALL, TALK_MS);
     (void)request(&rig, 1, PAXOS_CHANGE_REMOVE, 2);
-    assert_int_equal(rig.view.role, PAXOS_LEADER); // not before the switch
-    paxos_rig_step(&rig,
-                   &(struct paxos_event){.type = PAXOS_EVENT_TICK, .is_switched = true});
-    (void)request(&rig, 1, PAXOS_CHANGE_REMOVE, 2);
     paxos_rig_persisted(&rig);
     promise(&rig, SECOND);
     assert_int_equal(paxos_config_of(rig.core)->generation, 1);

@@ -53,7 +53,7 @@ static void it_neither_leads_nor_looks_fit_to(void **state)
     paxos_rig_fini(&rig);
 }
 
-enum { SILENT_MS = 3100, GUEST = 6 }; // M2
+enum { SILENT_MS = 3100, GUEST = 6 }; // Z6
 
 /* What seat 1 says of itself in its heartbeats. */
 static void hear_heartbeat(struct paxos_rig *rig, uint32_t faulty)

@@ -174,13 +174,13 @@ static void only_the_configuration_taken_can_start(void **state)
     paxos_rig_must_ignore(&rig, &message);
     struct paxos_config started = good;
     started.started = 1;
-    started.incarnation[2] = paxos_rig_incarnation(6); // named since (M2)
+    started.incarnation[2] = paxos_rig_incarnation(6); // admitted since (Z6)
     started.node[2] = 66;
     started.named[2] = 4;
     message = form(&rig, PAXOS_START, 0, &started);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_CONFIG);
-    // Members change with a promise only (M3).
+    // Members change with a SYNC record only (Z1).
     assert_int_equal(paxos_config_of(rig.core)->started, 1);
     assert_int_equal(paxos_config_of(rig.core)->named[2], 0);
     paxos_rig_fini(&rig);

@@ -272,8 +272,8 @@ static void a_later_member_neither_vouches_nor_is_asked(void **state)
     paxos_rig_fini(&rig);
 }
 
-/* Either side may have missed a naming: their Configs tell (M5). */
-static void whoever_knows_another_member_of_the_own_seat_is_asked(void **state)
+/* Either side may have missed a change: their ROSTERs tell (Z5). */
+static void a_peer_that_knows_another_member_of_the_own_seat_is_no_voucher(void **state)
 {
     (void)state;
     struct paxos_rig rig;
@@ -283,9 +283,6 @@ static void whoever_knows_another_member_of_the_own_seat_is_asked(void **state)
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.effects.halt, PAXOS_HALT_NONE);
     assert_int_equal(rig.view.role, PAXOS_GATED); // it vouches for nobody
-    const struct paxos_message *asked = paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 1);
-    assert_non_null(asked);
-    assert_int_equal(asked->members.asks, rig.settings.nonce);
     paxos_rig_fini(&rig);
 }
 
@@ -496,7 +493,7 @@ int main(void)
         cmocka_unit_test(open_gate_still_hears_of_amnesia),
         cmocka_unit_test(a_later_member_can_show_a_rollback_or_a_twin),
         cmocka_unit_test(a_later_member_neither_vouches_nor_is_asked),
-        cmocka_unit_test(whoever_knows_another_member_of_the_own_seat_is_asked),
+        cmocka_unit_test(a_peer_that_knows_another_member_of_the_own_seat_is_no_voucher),
         cmocka_unit_test(two_nonces_alive_under_one_boot_are_twins),
         cmocka_unit_test(nonce_of_an_earlier_boot_is_no_twin),
         cmocka_unit_test(node_that_hears_of_its_twin_halts),

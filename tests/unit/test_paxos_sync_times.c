@@ -250,14 +250,12 @@ static void a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle(void **state
 }
 
 /* Seat 2 has taken over, and writes its promise. True if seat 0 then stores the same. */
-static bool anticipates(bool is_switched, uint32_t disk_us)
+static bool anticipates(uint32_t disk_us)
 {
     struct cluster cluster = {0};
     struct paxos_rig *rig = &cluster.rig;
     struct paxos_ballot ballot = paxos_rig_ballot(1, 2);
     paxos_rig_make(rig);
-    paxos_rig_step(
-        rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK, .is_switched = is_switched});
     cluster.replies[2] =
         (struct paxos_heartbeat_reply){.my_ballot = ballot, .leader = ballot, .happy = 1};
     report(&cluster, disk_us, disk_us);
@@ -274,9 +272,8 @@ static bool anticipates(bool is_switched, uint32_t disk_us)
 static void a_promise_is_stored_while_the_prepare_waits_for_a_slow_disk(void **state)
 {
     (void)state;
-    assert_true(anticipates(true, 600 * MS));
-    assert_false(anticipates(true, FAST_US));
-    assert_false(anticipates(false, 600 * MS));
+    assert_true(anticipates(600 * MS));
+    assert_false(anticipates(FAST_US));
 }
 
 /* Seats 1 and 2 are unhappy, and never take over. */

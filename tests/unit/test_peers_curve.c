@@ -6,7 +6,6 @@
 #include "support/peers_send.h"
 #include "unit/support/held_port.h"
 #include "unit/support/scratch.h"
-#include "wire/peer_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -36,7 +35,6 @@ struct node {
     struct peers *peers;
     const char *names[2];
     unsigned received; // frames
-    unsigned named;    // ... that name their sender
     size_t last_bytes;
 };
 
@@ -135,9 +133,7 @@ static void turn(struct world *world, uint64_t deadline_ms)
         uint32_t lost = 0;
         zap_receive(node->zap, now_ms());
         while (peers_receive(node->peers, &frame)) {
-            uint32_t sender = 0;
             node->received++;
-            node->named += wire_read_sender(frame, &sender);
             node->last_bytes = frame.bytes;
         }
         while (peers_receive_lost(node->peers, &lost)) {
@@ -166,27 +162,17 @@ static void deliver_both_ways(struct world *world)
     deliver(world, 1, bytes);
 }
 
-static void send_as(struct world *world, uint32_t from, uint32_t seat)
-{
-    struct cs_buffer frame = {0};
-    wire_pack_report(&frame, &(struct wire_report){.from = seat});
-    peers_send(world->nodes[from].peers, 1 - from, view_of_buffer(&frame));
-    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_HEARTBEAT, .from = seat},
-                   NULL, NULL);
-    peers_send(world->nodes[from].peers, 1 - from, view_of_buffer(&frame));
-    buffer_fini(&frame);
-}
-
 /* Sends until the node explains a refusal with these words. None of these frames may arrive. */
 static void expect_refusal(struct world *world, uint32_t from, const char *words)
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    const struct cs_view refused = view_of_text("no"); // shorter than all other frames
     struct error why = {0};
-    world->nodes[1 - from].named = 0;
+    world->nodes[1 - from].last_bytes = 0;
     while (strstr(why.text, words) == NULL) {
-        send_as(world, from, from);
+        peers_send(world->nodes[from].peers, 1 - from, refused);
         turn(world, deadline_ms);
-        assert_int_equal(world->nodes[1 - from].named, 0);
+        assert_int_not_equal(world->nodes[1 - from].last_bytes, refused.bytes);
         why.text[0] = '\0';
         (void)peers_explain(world->nodes[from].peers, &why);
     }
@@ -237,32 +223,6 @@ static void a_secure_node_neither_dials_nor_accepts_plain(void **state)
     deliver_both_ways(world);
 }
 
-static void an_unknown_name_is_refused_until_it_is_listed(void **state)
-{
-    struct world *world = *state;
-    world->nodes[1].names[1] = "n9";
-    start(world, 0, SECURE, OLD);
-    start(world, 1, SECURE, OLD);
-    expect_refusal(world, 1, "n0 has the same secret, but knows no other node named n9");
-    expect_refusal(world, 0, "has another name");
-    world->nodes[0].names[1] = "n9";
-    start(world, 0, SECURE, OLD);
-    for (uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
-         world->nodes[0].named == 0;) {
-        send_as(world, 1, 1);
-        turn(world, deadline_ms);
-    }
-}
-
-static void a_node_with_the_name_of_the_listener_is_refused(void **state)
-{
-    struct world *world = *state;
-    world->nodes[1].names[1] = "n0";
-    start(world, 0, SECURE, OLD);
-    start(world, 1, SECURE, OLD);
-    expect_refusal(world, 1, "knows no other node named n0");
-}
-
 /* The frames that node 0 receives before a mark. A connection keeps their order. */
 static unsigned count_until_mark(struct world *world, size_t mark_bytes)
 {
@@ -276,38 +236,18 @@ static unsigned count_until_mark(struct world *world, size_t mark_bytes)
     return world->nodes[0].received - 1;
 }
 
-static void a_frame_in_the_name_of_another_node_is_dropped(void **state)
-{
-    struct world *world = *state;
-    start(world, 0, SECURE, OLD);
-    start(world, 1, SECURE, OLD);
-    deliver_both_ways(world);
-    (void)count_until_mark(world, 1000);
-    send_as(world, 1, 1);
-    assert_int_equal(count_until_mark(world, 1001), 2);
-    send_as(world, 1, 2);
-    assert_int_equal(count_until_mark(world, 1002), 0);
-    peers_switch(world->nodes[0].peers); // the name may have another seat by now, or none
-    peers_route(world->nodes[0].peers, 1, NULL, NULL);
-    send_as(world, 1, 2);
-    assert_int_equal(count_until_mark(world, 1003), 2);
-}
-
-static void a_new_name_is_heard_after_the_switch_and_across_a_rotation(void **state)
+static void a_new_name_is_heard_also_across_a_rotation(void **state)
 {
     struct world *world = *state;
     world->nodes[1].names[1] = "n9";
     start(world, 0, SECURE, OLD NEW);
     start(world, 1, SECURE, OLD NEW);
-    peers_switch(world->nodes[0].peers);
     deliver(world, 1, 50);
-    peers_switch(world->nodes[1].peers);
     peers_route(world->nodes[0].peers, 1, "n9", world->list[1]);
     deliver_both_ways(world);
     change_secrets(world, 0, NEW OLD);
     deliver_both_ways(world);
     start(world, 1, SECURE, OLD);
-    peers_switch(world->nodes[1].peers);
     expect_refusal(world, 1, "another secret");
 }
 
@@ -391,10 +331,7 @@ int main(void)
         TEST(the_largest_frame_arrives_encrypted),
         TEST(a_wrong_secret_is_explained_until_it_is_replaced),
         TEST(a_secure_node_neither_dials_nor_accepts_plain),
-        TEST(an_unknown_name_is_refused_until_it_is_listed),
-        TEST(a_node_with_the_name_of_the_listener_is_refused),
-        TEST(a_frame_in_the_name_of_another_node_is_dropped),
-        TEST(a_new_name_is_heard_after_the_switch_and_across_a_rotation),
+        TEST(a_new_name_is_heard_also_across_a_rotation),
         TEST(frames_arrive_at_every_step_of_a_rotation),
         TEST(a_dropped_line_closes_connections_in_both_directions),
         TEST(queued_frames_of_a_dropped_line_do_not_count),

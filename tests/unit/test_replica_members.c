@@ -1,4 +1,4 @@
-/* Replicas while members change: the switch (Z11), cards and routes (Z9), limits and forwarding. */
+/* Replicas while members change: cards and routes (Z9), limits and forwarding. */
 #include "base/level.h"
 #include "kv/state.h"
 #include "replica/internal.h"
@@ -17,7 +17,6 @@ static struct nodes *nodes;
 static struct wire_frame frame; // large
 static struct {
     uint32_t counts[PAXOS_MESSAGE_TYPES];
-    uint32_t no_promise; // the promises of this seat are lost
     uint32_t refusals;
     uint32_t cut;                     // mask of two seats between which all is lost
     struct paxos_message hello_reply; // the last of seat 2 to a Hello of seat 0
@@ -48,13 +47,12 @@ static bool watch(void *context, const struct nodes_frame *queued)
     if (frame.core.type == PAXOS_ROSTER) {
         tap.rosters[queued->from] = frame.core;
     }
-    return frame.core.type != PAXOS_PROMISE || queued->from != tap.no_promise;
+    return true;
 }
 
 static void begin(uint32_t count)
 {
     memset(&tap, 0, sizeof tap);
-    tap.no_promise = NODES_MAX;
     nodes = nodes_new(count);
     nodes->filter = watch;
 }
@@ -116,25 +114,17 @@ static uint32_t change(uint32_t seat, uint32_t kind, const char *name)
     return verdict;
 }
 
-static void switch_waits_for_every_promise_and_nothing_new_precedes_it(void **state)
+static void founders_raise_the_level_and_store_their_addresses(void **state)
 {
     (void)state;
     begin(3);
     for (uint32_t seat = 0; seat < 3; seat++) {
         at(seat)->kv->level = LEVEL_PLAIN;
     }
-    tap.no_promise = 2;
-    uint32_t leader = nodes_run_until_led(nodes);
-    assert_int_not_equal(leader, 2);
-    nodes_run(nodes, 1500);
-    assert_int_equal(kv_level(at(leader)->kv), LEVEL_MEMBERS - 1);
-    assert_int_equal(tap.counts[PAXOS_ROSTER], 0);
-    assert_int_equal(nodes->node[leader].books_stored, 0);
-    tap.no_promise = NODES_MAX;
+    (void)nodes_run_until_led(nodes);
     nodes_run(nodes, 1500);
     for (uint32_t seat = 0; seat < 3; seat++) {
         assert_int_equal(kv_level(at(seat)->kv), LEVEL_OWN);
-        assert_true(replica_view(at(seat))->is_switched);
         assert_in_range(nodes->node[seat].books_stored, 1, 3);
         assert_int_equal(replica_card(at(seat), (seat + 1) % 3)->boot, 1);
     }
@@ -538,8 +528,8 @@ static void an_empty_node_keeps_its_addresses_when_a_cluster_ends(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(
-            switch_waits_for_every_promise_and_nothing_new_precedes_it, end),
+        cmocka_unit_test_teardown(founders_raise_the_level_and_store_their_addresses,
+                                  end),
         cmocka_unit_test_teardown(one_node_grows_to_three_and_shrinks_with_a_gap, end),
         cmocka_unit_test_teardown(route_follows_only_a_newer_card_of_the_member, end),
         cmocka_unit_test_teardown(address_of_the_settings_stays_until_the_node_moves,

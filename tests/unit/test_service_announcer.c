@@ -134,7 +134,7 @@ static void a_node_that_has_not_caught_up_does_not_blame_a_release(void **state)
     nodes_run(secure.nodes, 1500);
     set_url(secure.follower, "http://joins:1");
     replica->kv->level = LEVEL_PLAIN;
-    replica->view.is_switched = false;
+    replica->view.knows_members = false;
     replica->core->peers[secure.leader].asked_round = 0;
     replica->core->proof.is_given = false;
     replica->freshness = (struct freshness){0};

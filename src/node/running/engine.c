@@ -326,9 +326,6 @@ static void drain_lost_peers(struct engine *engine)
 
 static void reconnect_peers(struct engine *engine)
 {
-    if (replica_view(engine->replica)->is_switched) {
-        peers_switch(engine->peers);
-    }
     peers_reconnect(engine->peers, clock_now_ms());
     peer_discovery_tick(engine, clock_now_ms());
 }

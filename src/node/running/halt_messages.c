@@ -183,6 +183,13 @@ static const char *const HALTS[] = {
     "--join=URL or with CONSENS_JOIN=1 and all members in CONSENS_NODES. If this was "
     "its only voter, put the original directory back, or run consens recover FILE on "
     "each learner and replica",
+[PAXOS_HALT_APPOINTMENT] =
+    "the data directories of {node} ({directory}) and {peer} are from a release before "
+    "0.5.0, and disagree about the replacement of a member. This release cannot finish "
+    "that change, so {node} stops; its log and its votes are unchanged. Run release "
+    "0.10.0 on all nodes until /-/status shows cluster_level 6, and then upgrade. If "
+    "the other nodes already serve with this release, only start {node} again: it "
+    "then rejoins as a learner",
 [PAXOS_HALT_STATE] =
     "this node's state is corrupted in memory, which indicates faulty memory or a "
     "faulty processor. The corrupted state was not written to disk. Restart the node; "

@@ -41,10 +41,5 @@ peering_open(struct engine *engine, void *zmq_context, struct error *out_error)
     if (engine->peers == NULL) {
         return ENGINE_EXIT_PORT_BUSY;
     }
-    // A node joins by URL only at cluster level 5, and no member would know the key of its name.
-    const struct address_book *book = replica_book(engine->replica);
-    if (book->cards[book->own_seat].has_joined) {
-        peers_switch(engine->peers);
-    }
     return ENGINE_EXIT_OK;
 }

@@ -268,7 +268,7 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
                        paxos_config_of(core)->member_count == 0;
     membership->started_ms =
         membership->started_ms != 0 ? membership->started_ms : now_ms;
-    if (may_give_up && !replica_view(engine->replica)->is_switched) {
+    if (may_give_up && !replica_view(engine->replica)->knows_members) {
         standing = (struct paxos_standing){.obstacle = OBSTACLE_SILENCE,
                                            .since_ms = membership->started_ms};
     }

@@ -51,7 +51,6 @@ static bool has_any_finished(const struct settings *settings)
     struct peer_settings target = {name, address, .frame_bytes_max = LIMIT_FRAME_BYTES};
     if (keyring != NULL || settings->as_etcd.is_peer_anonymous) {
         peer_keys_init(&keys, keyring != NULL ? keyring : keyring_public(), "");
-        keys.is_switched = true; // so the common key is used
         target.keys = &keys;
     }
     bool is_found = false;

@@ -6,8 +6,6 @@
 #include "service/members/member_set.h"
 #include "service/members/unavailability.h"
 
-enum { SILENT_MS = 1000 }; // a member that is unreachable for this long counts as down
-
 static const char *name_of(const struct waiter *waiter)
 {
     return (const char *)waiter->key.data;
@@ -102,57 +100,14 @@ void member_changes_note_removed(struct member_changes *changes)
 
 /* ---- requests that cannot succeed ---- */
 
-/* Names the members that hold up the switch (Z11). False: it is about to happen, or has. */
-static bool add_old_level(const struct replica *replica, struct error *out)
-{
-    const struct paxos_view *view = replica_view(replica);
-    uint32_t old = 0;
-    uint32_t down = 0;
-    if (view->is_switched || view->leader_seat == NO_SEAT) {
-        return false;
-    }
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
-    {
-        const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-        if (!mask_has(view->heard_mask, seat)) {
-            down |= (uint32_t)(replica_now_ms(replica) >= member.heard_ms + SILENT_MS)
-                    << seat;
-        } else if (member.is_known && !member.is_guest && member.level < LEVEL_MEMBERS) {
-            old |= 1u << seat;
-        }
-    }
-    if ((old | down) == 0) {
-        return false;
-    }
-    error_add(out,
-              "changing members needs cluster level %d, which begins once all nodes run "
-              "release %s or later at the same time",
-              LEVEL_MEMBERS, level_first_release(LEVEL_MEMBERS));
-    advice_add_seats(replica, ". Upgrade ", old, "", out);
-    advice_add_seats(replica, ". Start ", down,
-                     ", or start a replacement of the same name with --join", out);
-    error_add(out, ". Nothing was changed");
-    return true;
-}
-
 static void end_hopeless(struct member_changes *changes)
 {
     enum cs_status obstacle = unavailability_status(
         unavailability_find(changes->replica, UNAVAILABILITY_HOPELESS));
-    struct error old_level = {0};
     struct waiter *waiter = NULL;
-    if (obstacle == CS_OK && !add_old_level(changes->replica, &old_level)) {
-        return;
-    }
-    while ((waiter = changes->waiting.first) != NULL) {
-        if (waiter->state == WAITER_CHANGING) {
-            responder_finish_error(changes->responder, waiter, CS_UNKNOWN);
-        } else if (obstacle != CS_OK) {
-            responder_finish_error(changes->responder, waiter, obstacle);
-        } else {
-            responder_finish_text(changes->responder, waiter, CS_OLD_RELEASE,
-                                  old_level.text);
-        }
+    while (obstacle != CS_OK && (waiter = changes->waiting.first) != NULL) {
+        responder_finish_error(changes->responder, waiter,
+                               waiter->state == WAITER_CHANGING ? CS_UNKNOWN : obstacle);
     }
 }
 
@@ -188,7 +143,7 @@ void member_changes_add(struct member_changes *changes,
 static bool can_ask(const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
-    return view->is_switched && view->leader_seat != NO_SEAT &&
+    return view->leader_seat != NO_SEAT &&
            paxos_config_of(replica_core(replica))->is_guest == 0;
 }
 

@@ -42,7 +42,7 @@ const struct health_message *health_message_of(uint32_t trouble)
 
 static const char *reason_of(const struct replica *replica)
 {
-    if (!replica_view(replica)->is_switched) {
+    if (!replica_view(replica)->knows_members) {
         return "No member responds. Start the members, or check their addresses and the "
                "secret";
     }

@@ -227,8 +227,8 @@ static void add_timed_out(const struct replica *replica,
     } else if (state == WAITER_CHANGE_QUEUED) {
         error_add(out,
                   "%s could not begin this change of members in time: it was waiting for "
-                  "an earlier one, or for cluster level %d. Nothing was changed; retry",
-                  own, LEVEL_MEMBERS);
+                  "an earlier one. Nothing was changed; retry",
+                  own);
     } else if (waiter != NULL && waiter->item == NULL) {
         error_add(out,
                   "the leader did not confirm this read to %s in time. Retry, or read "

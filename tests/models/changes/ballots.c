@@ -19,7 +19,6 @@ static void store_log(struct ballot *ballot, uint32_t node)
                  node != ballot->proposer;
     if (ballot->config.generation > 0 && !waits) {
         own->config = ballot->config;
-        own->is_switched = true;
     }
     own->accepted = ballot->number;
     own->log = ballot->log;
@@ -53,7 +52,7 @@ bool ballot_take(uint32_t node, uint32_t round)
         own->promised > own->hearsay_ballot ? own->promised : own->hearsay_ballot;
     round = (round > known >> NODE_BITS ? round : known >> NODE_BITS) + 1;
     world.largest_round = round > world.largest_round ? round : world.largest_round;
-    if (!own->is_switched) {
+    if (world.is_old) {
         config_take_later(&own->config, &own->known);
     }
     own->promised = round << NODE_BITS | node;
@@ -78,14 +77,15 @@ static bool carries_config(const struct ballot *ballot)
     return ballot->prepared.generation == 0 && config_is_named(&ballot->prepared);
 }
 
-/* M3 before the switch; after it, every contact gets an answer (Z5). */
+/* Every contact gets an answer (Z5). The old release refused an older Config. */
 static bool admits_prepare(const struct ballot *ballot, uint32_t node)
 {
     const struct directory *own = directory_at(node);
     bool is_contact =
         own->config.voters != 0 && mask_has(node_contacts(node), ballot->proposer);
-    if (own->is_switched) {
-        return is_contact;
+    if (!world.is_old) {
+        return is_contact && (node_agrees(node, ballot->proposer) ||
+                              world_has_mutant(MUTANT_APPOINTER_ANSWERS_ALL));
     }
     if (!carries_config(ballot)) {
         return is_contact && !config_is_named(&own->config);
@@ -120,17 +120,16 @@ void ballot_deliver_prepare(struct ballot *ballot, uint32_t to)
     }
     if (ballot->number > own->promised) {
         end_ballot(to);
-        if (!own->is_switched && carries_config(ballot)) {
+        if (world.is_old && carries_config(ballot)) {
             own->config = ballot->prepared;
             config_take_later(&own->known, &own->config);
-        }
-        if (!world_has_mutant(MUTANT_PROMISE_KEEPS_HEARD)) {
-            own->known = own->config;
         }
         own->promised = ballot->number;
         world_say("d%u promises %u", to, ballot->number);
     }
-    if (is_active(ballot) && world_delivers(ballot->proposer)) {
+    bool counts = node_agrees(ballot->proposer, to) ||
+                  world_has_mutant(MUTANT_APPOINTER_COUNTS_ALL);
+    if (is_active(ballot) && counts && world_delivers(ballot->proposer)) {
         receive_promise(ballot, to);
     }
 }
@@ -230,9 +229,6 @@ void ballot_deliver_log(struct ballot *ballot, uint32_t to)
         return;
     }
     store_log(ballot, to);
-    if (log_has_switch(ballot->decided) && world_draw(3) == 0) {
-        own->is_switched = true; // it has applied that slot
-    }
     if (is_active(ballot) && world_delivers(ballot->proposer)) {
         ballot->acked |= 1u << to;
         ballot->acked_log[to] = ballot->log;
@@ -288,36 +284,20 @@ void ballot_read(const struct ballot *ballot)
 
 /* ---- members ---- */
 
-void ballot_maybe_switch(struct ballot *ballot)
-{
-    bool have_all = (config_members(&ballot->config) & ~ballot->promised) == 0;
-    if (!log_has_switch(ballot->log) &&
-        (have_all || world_has_mutant(MUTANT_SWITCH_BY_QUORUM))) {
-        ballot_propose(ballot);
-        world.entries[ballot->log].switched_by = ballot;
-        world_say("d%u proposes the switch as entry %u", ballot->proposer, ballot->log);
-    }
-}
-
 void ballot_maybe_appoint(struct ballot *ballot, uint32_t guest)
 {
     struct directory *own = directory_at(ballot->proposer);
     uint32_t seat = directory_at(guest)->seat;
-    // A leader that has applied an inherited switch is switched.
-    bool may_be_switched = log_has_switch(ballot->log) &&
-                           !world_has_mutant(log_has_switch(ballot->inherited)
-                                                 ? MUTANT_APPOINTS_UNAPPLIED
-                                                 : MUTANT_APPOINTS_AFTER_PROPOSAL);
-    if (own->is_switched || may_be_switched || !directory_at(guest)->is_guest ||
-        !(ballot->is_settled || world_has_mutant(MUTANT_APPOINTS_UNSETTLED)) ||
-        seat == own->seat || own->config.member[seat] == 0 ||
-        own->config.member[seat] == guest || !ballot_take(ballot->proposer, 0)) {
+    if (!world.is_old || !directory_at(guest)->is_guest || seat == own->seat ||
+        own->config.member[seat] == 0 || own->config.member[seat] == guest ||
+        !ballot_take(ballot->proposer, 0)) {
         return;
     }
     own->config.member[seat] = (uint8_t)guest;
     own->config.named[seat] = (uint16_t)(own->promised >> NODE_BITS);
     own->known = own->ballot->prepared = own->config;
     totals.appointments++;
+    world.has_appointed = true;
     world_say("d%u appoints d%u", ballot->proposer, guest);
 }
 
@@ -346,7 +326,7 @@ static struct config change_seat(const struct ballot *ballot, uint32_t node)
 void ballot_maybe_change(struct ballot *ballot, uint32_t node)
 {
     struct directory *own = directory_at(ballot->proposer);
-    if (!own->is_switched || own->is_apart || directory_at(node)->seat == own->seat ||
+    if (world.is_old || own->is_apart || directory_at(node)->seat == own->seat ||
         !(ballot->is_settled || world_has_mutant(MUTANT_CHANGES_UNSETTLED))) {
         return;
     }

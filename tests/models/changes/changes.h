@@ -1,6 +1,9 @@
 /*
- * changes.h - changing members: random walks through appointments (M2 to M5), the switch (Z11) and
- * rules Z1 to Z8.
+ * changes.h - changing members: random walks through rules Z1 to Z8 and Z19.
+ *
+ * Half of the walks begin with old data: a release before 0.5.0 appoints learners, until all nodes
+ * are stopped at any moment and upgraded. The halt of Z19 is left out, as if no node heard another's
+ * founders in time.
  *
  * The model has no queue of messages. Each ballot keeps its Prepare and its log for ever, and any
  * step may deliver them, so they are lost, repeated and delayed without a bound. A reply arrives at
@@ -28,36 +31,33 @@ enum {
 /* Deliberate mistakes. tests/models/mutants.txt names the walks that must find each. */
 enum mutant {
     MUTANT_NONE = 0,
-    MUTANT_SWITCH_BY_QUORUM,        // Z11: a quorum of promises allows the switch
-    MUTANT_APPOINTS_UNSETTLED,      // Z11
-    MUTANT_APPOINTS_UNAPPLIED,      // Z11: ... before it has applied its inherited log
-    MUTANT_APPOINTS_AFTER_PROPOSAL, // Z11: ... of the switch
-    MUTANT_OUTDATED_IS_HEARD,       // Z11: any Config of a non-member counts
-    MUTANT_PROMISE_KEEPS_HEARD,     // Z11: a promise forgets no appointment
-    MUTANT_FIRST_CHANGE_ALTERS,     // Z1: generation 1 has other members
-    MUTANT_CONFIG_ONCE_SETTLED,     // Z1: Config is stored later than `accepted`
-    MUTANT_COUNTS_IN_OWN_CONFIG,    // Z2
-    MUTANT_VOTE_IS_INHERITED,       // Z3
-    MUTANT_CHANGES_UNSETTLED,       // Z4
-    MUTANT_CHANGES_AFTER_RIVAL,     // Z4: another ballot came between
-    MUTANT_ALL_PROMISES_COUNT,      // Z5: also those of members without a vote
-    MUTANT_ALL_ACKS_COUNT,          // Z5
-    MUTANT_ALL_READ_ACKS_COUNT,     // Z5
-    MUTANT_NO_HEARSAY,              // Z5: only members of the own Config are contacts
-    MUTANT_HEARSAY_STAYS,           // Z5
-    MUTANT_NEW_QUORUM_NOT_ASKED,    // Z6
-    MUTANT_FILLS_UNSETTLED,         // Z7
-    MUTANT_LEAVES_UNSETTLED,        // Z7
-    MUTANT_LEAVES_FOR_OLD_BALLOT,   // Z7
-    MUTANT_ONLY_VOTER_IS_TRUSTED,   // Z8: its copy keeps the vote
-    MUTANT_FOUNDERS_IGNORED,        // Z8
+    MUTANT_APPOINTMENTS_IGNORED,  // Z19
+    MUTANT_APPOINTER_ANSWERS_ALL, // Z19: it only counts no other founders
+    MUTANT_APPOINTER_COUNTS_ALL,  // Z19: it only answers no other founders
+    MUTANT_FIRST_CHANGE_ALTERS,   // Z1: generation 1 has other members
+    MUTANT_CONFIG_ONCE_SETTLED,   // Z1: Config is stored later than `accepted`
+    MUTANT_COUNTS_IN_OWN_CONFIG,  // Z2
+    MUTANT_VOTE_IS_INHERITED,     // Z3
+    MUTANT_CHANGES_UNSETTLED,     // Z4
+    MUTANT_CHANGES_AFTER_RIVAL,   // Z4: another ballot came between
+    MUTANT_ALL_PROMISES_COUNT,    // Z5: also those of members without a vote
+    MUTANT_ALL_ACKS_COUNT,        // Z5
+    MUTANT_ALL_READ_ACKS_COUNT,   // Z5
+    MUTANT_NO_HEARSAY,            // Z5: only members of the own Config are contacts
+    MUTANT_HEARSAY_STAYS,         // Z5
+    MUTANT_NEW_QUORUM_NOT_ASKED,  // Z6
+    MUTANT_FILLS_UNSETTLED,       // Z7
+    MUTANT_LEAVES_UNSETTLED,      // Z7
+    MUTANT_LEAVES_FOR_OLD_BALLOT, // Z7
+    MUTANT_ONLY_VOTER_IS_TRUSTED, // Z8: its copy keeps the vote
+    MUTANT_FOUNDERS_IGNORED,      // Z8
     MUTANTS,
 };
 
 struct config {
     uint8_t member[SEATS_MAX]; // directory; 0: the seat is vacant
     uint8_t voters;            // mask of seats; 0: an empty directory has no Config
-    uint16_t named[SEATS_MAX]; // round of the appointment (M2), or 0
+    uint16_t named[SEATS_MAX]; // round of the appointment, or 0
     uint32_t generation;
     uint32_t founders; // mask of directories; 0 in generation 0
 };
@@ -65,7 +65,6 @@ struct config {
 struct entry {
     uint32_t previous;
     uint32_t length;
-    const struct ballot *switched_by; // proposed the switch in this log; NULL: none did
 };
 
 struct promise {
@@ -107,7 +106,6 @@ struct directory {
     uint32_t accepted;
     uint32_t log;
     // in memory
-    bool is_switched;
     bool is_called;
     struct ballot *ballot; // under which it prepares or leads; NULL: it follows
     struct config known;   // with the appointments that it has heard of
@@ -120,7 +118,6 @@ struct totals {
     uint64_t writes;
     uint64_t reads;
     uint64_t appointments;
-    uint64_t switches;
     uint64_t changes;
     uint64_t departures;
 };
@@ -134,7 +131,10 @@ struct world {
     uint32_t largest_round;
     uint32_t awake;        // mask of directories
     uint32_t loss_percent; // of requests, and again of replies
+    bool is_old;           // the old release still runs
+    uint32_t old_ballots;  // how many it took; their messages ended with its processes
     // the judge's
+    bool has_appointed;
     uint32_t chosen;              // the longest decided log
     const struct ballot *settled; // the largest that a quorum holds
     uint32_t ever_members;        // mask: of any such ballot
@@ -175,6 +175,8 @@ bool config_is_named(const struct config *config);
 bool config_is_older(const struct config *config, const struct config *than);
 void config_take_later(struct config *config, const struct config *from);
 uint32_t config_founders(const struct config *config);
+/* False if the node drops this peer's messages (Z19). */
+bool node_agrees(uint32_t node, uint32_t peer);
 const struct config *node_latest(uint32_t node);
 uint32_t node_contacts(uint32_t node);
 void node_restart(uint32_t node);
@@ -194,14 +196,14 @@ void ballot_deliver_log(struct ballot *ballot, uint32_t to);
 void ballot_advance(struct ballot *ballot);
 /* These need a leader. */
 void ballot_propose(struct ballot *ballot);
-void ballot_maybe_switch(struct ballot *ballot);
 void ballot_read(const struct ballot *ballot);
 void ballot_maybe_appoint(struct ballot *ballot, uint32_t guest);
 /* Admits a guest, promotes a member without a vote, or demotes or removes a voter. */
 void ballot_maybe_change(struct ballot *ballot, uint32_t node);
 
 /* ---- judge.c ---- */
-bool log_has_switch(uint32_t log);
+/* True if a write was decided, and no old appointment can cost the cluster a member. */
+bool judge_must_serve(void);
 void judge_leader(const struct ballot *ballot);
 void judge_holders(const struct ballot *ballot);
 void judge_decision(const struct ballot *ballot);
@@ -210,7 +212,7 @@ void judge_departure(uint32_t node);
 void judge_removal(uint32_t node);
 /* True if the cluster must go on serving without this directory. */
 bool judge_can_spare(uint32_t node);
-/* All faults end. A cluster that has switched must decide a write. */
+/* All faults end. If judge_must_serve(), the cluster must decide a write. */
 void judge_recovery(void);
 
 #endif

@@ -17,9 +17,9 @@ static void find_fault(const char *what)
     }
 }
 
-bool log_has_switch(uint32_t log)
+bool judge_must_serve(void)
 {
-    return world.entries[log].switched_by != NULL;
+    return !world.is_old && !world.has_appointed && world.chosen != 0;
 }
 
 static bool is_prefix(uint32_t prefix, uint32_t log)
@@ -43,11 +43,6 @@ void judge_leader(const struct ballot *ballot)
             !is_prefix(other->decided, ballot->log)) {
             find_loss("a leader lacks a decided entry (I3)");
         }
-    }
-    const struct ballot *first = world.entries[ballot->log].switched_by;
-    if (first != NULL && !is_apart(ballot) &&
-        config_founders(&ballot->config) != config_founders(&first->config)) {
-        find_fault("an appointment follows the switch (Z11)");
     }
     if (ballot->config.generation > 0 && !is_apart(ballot) && world.settled != NULL &&
         world.settled->number < ballot->number &&
@@ -78,7 +73,6 @@ void judge_decision(const struct ballot *ballot)
     }
     totals.writes +=
         world.entries[ballot->decided].length - world.entries[world.chosen].length;
-    totals.switches += log_has_switch(ballot->decided) && !log_has_switch(world.chosen);
     world.chosen = ballot->decided;
 }
 
@@ -93,13 +87,10 @@ void judge_read(const struct ballot *ballot)
 void judge_departure(uint32_t node)
 {
     totals.departures++;
-    if (!log_has_switch(world.chosen)) {
+    if (!judge_must_serve()) {
         return;
     }
-    // A learner without the log may start again under a new incarnation (M5).
-    const struct config *config = &world.settled->config;
-    bool is_filled = directory_at(node)->config.generation > 0;
-    if (mask_has(is_filled ? config_members(config) : config_voters(config), node)) {
+    if (mask_has(config_members(&world.settled->config), node)) {
         find_fault("a member of the settled Config leaves (Z7)");
     }
 }
@@ -124,8 +115,8 @@ static uint32_t find_living(void)
 
 bool judge_can_spare(uint32_t node)
 {
-    if (!log_has_switch(world.chosen)) {
-        return false; // any pending appointment may need it
+    if (!judge_must_serve()) {
+        return false;
     }
     uint32_t living = find_living() & ~(1u << node);
     bool can_spare = config_has_quorum(&world.settled->config, living);
@@ -189,7 +180,7 @@ static bool can_write(uint32_t node)
 
 void judge_recovery(void)
 {
-    bool serves = !log_has_switch(world.chosen);
+    bool serves = !judge_must_serve();
     world_say("faults end");
     world.awake = UINT32_MAX;
     world.loss_percent = 0;

@@ -128,8 +128,7 @@ static void add_directory(void)
     if (world_draw(2) == 0 && !directory_at(original)->is_apart) {
         *own = *directory_at(original);
     } else {
-        own->seat = world_draw(log_has_switch(world.chosen) ? SEATS_MAX
-                                                            : (uint32_t)options.founders);
+        own->seat = world_draw(world.is_old ? (uint32_t)options.founders : SEATS_MAX);
     }
     own->is_guest = true;
     own->is_gone = false;
@@ -167,7 +166,6 @@ enum step {
     STEP_SILENCE,
     STEP_LATE,
     STEP_APPOINT, // from here on, steps of a proposer
-    STEP_SWITCH,
     STEP_CHANGE,
     STEP_WRITE,
     STEP_ADVANCE,
@@ -178,8 +176,6 @@ static void step_leader(enum step step, struct ballot *ballot, uint32_t node)
 {
     if (step == STEP_APPOINT) {
         ballot_maybe_appoint(ballot, node);
-    } else if (step == STEP_SWITCH) {
-        ballot_maybe_switch(ballot);
     } else if (step == STEP_CHANGE) {
         uint32_t member = ballot->config.member[world_draw(SEATS_MAX)];
         ballot_maybe_change(ballot, member != 0 && world_draw(2) == 0 ? member : node);
@@ -211,10 +207,12 @@ static void step_any(enum step step, uint32_t node, uint32_t other)
     } else if (step == STEP_SILENCE) {
         node_forget_hearsay(node);
         node_maybe_go_alone(node);
-    } else if (step == STEP_LATE && world.ballot_count > 0) {
-        struct ballot *ballot = &world.ballots[world_draw(world.ballot_count)];
+    } else if (step == STEP_LATE && world.ballot_count > world.old_ballots) {
+        struct ballot *ballot =
+            &world.ballots[world.old_ballots +
+                           world_draw(world.ballot_count - world.old_ballots)];
         // A dead leader's change needs a majority only if a running node holds it.
-        if (!directory_at(ballot->proposer)->is_gone || !log_has_switch(world.chosen)) {
+        if (!directory_at(ballot->proposer)->is_gone || !judge_must_serve()) {
             ballot_deliver_log(ballot, node);
         }
         if (node != ballot->proposer && !mask_has(ballot->promised, node)) {
@@ -259,14 +257,24 @@ static void found_cluster(void)
     world.directory_count = (uint32_t)options.founders + 1;
 }
 
+static void upgrade(void)
+{
+    world_say("all nodes are stopped and upgraded");
+    world.is_old = false;
+    world.old_ballots = world.ballot_count;
+    for (uint32_t node = 1; node < world.directory_count; node++) {
+        node_restart(node);
+    }
+}
+
 /* Each walk has its own mix of steps: a rare fault needs some of them often, and others never. */
 static void walk(uint64_t seed)
 {
     static const uint32_t SHARES[STEP_KINDS] = {
         [STEP_TAKE_OVER] = 2, [STEP_SLEEP] = 3,    [STEP_RESTART] = 1, [STEP_ADD] = 2,
         [STEP_DIE] = 1,       [STEP_MEMBERS] = 6,  [STEP_ROSTER] = 2,  [STEP_SILENCE] = 1,
-        [STEP_LATE] = 2,      [STEP_APPOINT] = 10, [STEP_SWITCH] = 2,  [STEP_CHANGE] = 10,
-        [STEP_WRITE] = 4,     [STEP_ADVANCE] = 20};
+        [STEP_LATE] = 2,      [STEP_APPOINT] = 10, [STEP_CHANGE] = 10, [STEP_WRITE] = 4,
+        [STEP_ADVANCE] = 20};
     memset(&world, 0, offsetof(struct world, ballots));
     world.random = seed * 0x9e3779b97f4a7c15u;
     world.awake = UINT32_MAX;
@@ -275,11 +283,11 @@ static void walk(uint64_t seed)
     uint32_t bounds[STEP_KINDS];
     uint32_t sum = 0;
     for (uint32_t step = 0; step < STEP_KINDS; step++) {
-        bool is_needed = step == STEP_ADVANCE || step == STEP_SWITCH;
-        sum += SHARES[step] * (world_draw(WEIGHT_MAX) + is_needed);
+        sum += SHARES[step] * (world_draw(WEIGHT_MAX) + (step == STEP_ADVANCE));
         bounds[step] = sum;
     }
-    uint32_t switch_from = world_draw(2) * world_draw(STEPS / 2); // all are upgraded
+    uint32_t old_steps = world_draw(2) * world_draw(STEPS / 2);
+    world.is_old = true;
     for (uint32_t i = 0; i < STEPS && world.found == NULL &&
                          world.ballot_count < BALLOTS_MAX - RECOVERY_BALLOTS;
          i++) {
@@ -288,9 +296,10 @@ static void walk(uint64_t seed)
         while (bounds[step] <= drawn) {
             step++;
         }
-        if (step != STEP_SWITCH || i >= switch_from) {
-            take_step(step);
+        if (i == old_steps) {
+            upgrade();
         }
+        take_step(step);
     }
     if (world.found == NULL) {
         judge_recovery();
@@ -343,10 +352,9 @@ int main(int argc, char **argv)
         walk((options.seed << 32) + number);
     }
     printf("%" PRIu64 " walks: %" PRIu64 " writes, %" PRIu64 " reads, %" PRIu64
-           " appointments, %" PRIu64 " switches, %" PRIu64 " changes, %" PRIu64
-           " departures\n",
+           " appointments, %" PRIu64 " changes, %" PRIu64 " departures\n",
            number - first, totals.writes, totals.reads, totals.appointments,
-           totals.switches, totals.changes, totals.departures);
+           totals.changes, totals.departures);
     if (world.found != NULL) {
         printf("found=%s in walk %" PRIu64 "\n", world.found, number - 1);
     }

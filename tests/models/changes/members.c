@@ -1,4 +1,4 @@
-/* members.c - Configs, and how nodes exchange them before and after the switch. */
+/* members.c - Configs, and how nodes exchange them. */
 #include "models/changes/changes.h"
 
 #include <stddef.h>
@@ -33,7 +33,7 @@ uint32_t config_founders(const struct config *config)
     return config->generation > 0 ? config->founders : config_members(config);
 }
 
-/* ---- before the switch (M3, M5) ---- */
+/* ---- the old release: appointments ---- */
 
 bool config_is_named(const struct config *config)
 {
@@ -81,11 +81,7 @@ static void leave(uint32_t node, uint32_t told_by)
 void node_learn(uint32_t node, uint32_t from, const struct config *config)
 {
     struct directory *own = directory_at(node);
-    bool is_outdated = config_is_older(config, &own->config) &&
-                       !mask_has(config_members(&own->config), from) &&
-                       !world_has_mutant(MUTANT_OUTDATED_IS_HEARD);
-    if (own->is_switched || own->config.voters == 0 || config->generation > 0 ||
-        is_outdated) {
+    if (!world.is_old || own->config.voters == 0) {
         return;
     }
     if (config_is_older(&own->known, config)) {
@@ -99,7 +95,17 @@ void node_learn(uint32_t node, uint32_t from, const struct config *config)
     }
 }
 
-/* ---- after the switch (Z5, Z7, Z8) ---- */
+/* ---- today (Z5, Z7, Z8, Z19) ---- */
+
+bool node_agrees(uint32_t node, uint32_t peer)
+{
+    const struct directory *own = directory_at(node);
+    return world.is_old || own->is_guest || own->config.generation > 0 ||
+           !config_is_named(&own->config) ||
+           config_founders(&own->config) ==
+               config_founders(&directory_at(peer)->config) ||
+           world_has_mutant(MUTANT_APPOINTMENTS_IGNORED);
+}
 
 const struct config *node_latest(uint32_t node)
 {
@@ -124,7 +130,6 @@ uint32_t node_contacts(uint32_t node)
 void node_restart(uint32_t node)
 {
     struct directory *own = directory_at(node);
-    own->is_switched = own->config.generation > 0;
     own->is_called = false;
     own->ballot = NULL;
     own->known = own->config;
@@ -144,7 +149,6 @@ void node_hear(uint32_t node, uint32_t ballot, const struct config *config)
     struct directory *own = directory_at(node);
     bool is_later = own->is_guest || (own->accepted < ballot &&
                                       config->generation + 1 >= own->config.generation);
-    own->is_switched = true;
     if (!is_later || ballot < own->hearsay_ballot ||
         (world_has_mutant(MUTANT_NO_HEARSAY) && !own->is_guest)) {
         return;
@@ -186,15 +190,15 @@ void node_send_roster(uint32_t from, uint32_t to)
 {
     const struct directory *sender = directory_at(from);
     struct directory *own = directory_at(to);
-    if (!sender->is_switched || sender->is_guest || sender->accepted == 0) {
+    if (world.is_old || sender->is_guest || sender->accepted == 0) {
         return;
     }
     bool is_settled = sender->settled == sender->accepted;
     if (is_foreign(own, &sender->config)) {
-        // It has missed the last appointment, so it was replaced. A cluster of one that a copy
+        // It disagrees with a quorum about an appointment (Z19). A cluster of one that a copy
         // has founded has no other member to call, and is not called by one.
-        if (is_settled && !own->is_switched && !own->is_guest && !sender->is_apart &&
-            !own->is_apart) {
+        if (is_settled && own->config.generation == 0 && !own->is_guest &&
+            !sender->is_apart && !own->is_apart) {
             leave(to, from);
         }
         return;

@@ -7,72 +7,9 @@
  */
 #include "models/members/members.h"
 
-#include <string.h>
-
-enum {
-    FIRST_FREE_NODE = SEATS_MAX + 3,
-    NODE_FACTOR =
-        1103, // a prime: incarnations become different node numbers, in no order
-    NODE_COUNT = (1 << NODE_BITS) - FIRST_FREE_NODE,
-    ROUND_LEAP = 8, // no rule needs rounds without gaps
-    LEAK = 12,      // one naming of so many is told, and lost by a crash
-};
+enum { ROUND_LEAP = 8 }; // no rule needs rounds without gaps
 
 /* ---- phase 1 ---- */
-
-static uint32_t node_number_of(uint32_t incarnation)
-{
-    return FIRST_FREE_NODE + incarnation * NODE_FACTOR % NODE_COUNT;
-}
-
-/* M2: seats whose member is silent and where a guest answers. */
-static uint32_t find_guests(uint32_t host)
-{
-    const struct node *node = &world.nodes[host];
-    uint32_t guests = 0;
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        const struct peer *peer = &node->peers[seat];
-        bool is_there = peer->guest != 0 && world.now < peer->guest_heard_at + SILENT &&
-                        peer->guest != world.disks[host].config[seat].incarnation;
-        bool is_silent = !world.is_patient || world.now >= peer->heard_at + SILENT;
-        guests |= (uint32_t)(is_there && is_silent) << seat;
-    }
-    return guests;
-}
-
-/* M2: a quorum of the others must be there. */
-static bool may_name(uint32_t host, uint32_t guests)
-{
-    const struct node *node = &world.nodes[host];
-    uint32_t count = 1;
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        const struct peer *peer = &node->peers[seat];
-        bool is_member = (guests >> seat & 1u) == 0 && seat != world_seat_of(host) &&
-                         world.now < peer->heard_at + SILENT;
-        count += is_member && peer->votes;
-    }
-    bool is_hasty = !world.is_patient && world_draw(8) == 0; // safety must not rest on it
-    return node->role == ROLE_LEADER && node->decided >= node->sync_length &&
-           (count >= world.quorum || is_hasty) &&
-           !world_has_mutant(MUTANT_ANY_LEADER_FILLS);
-}
-
-static void name_guests(uint32_t host, uint32_t guests, uint32_t round)
-{
-    struct member config[SEATS_MAX];
-    memcpy(config, world.disks[host].config, sizeof config);
-    node_take_later(config, world.nodes[host].known);
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        if ((guests >> seat & 1u) != 0) {
-            uint32_t guest = world.nodes[host].peers[seat].guest;
-            config[seat] = (struct member){guest, node_number_of(guest), round};
-            world_say("  host %u names incarnation %u for seat %u", host, guest, seat);
-            totals.named++;
-        }
-    }
-    node_change_config(host, config);
-    memcpy(world.nodes[host].known, config, sizeof config);
-}
 
 static void maybe_lead(uint32_t host);
 
@@ -84,26 +21,14 @@ void node_take_over(uint32_t host)
     if (!node->is_running || !node->is_open || disk->is_guest) {
         return;
     }
-    uint32_t guests = find_guests(host);
-    guests = may_name(host, guests) ? guests : 0;
-    if (node->role == ROLE_LEADER && guests == 0 && !world.is_calm) {
+    if (node->role == ROLE_LEADER && !world.is_calm) {
         return; // it leads already
     }
     uint32_t round = disk->promised >> NODE_BITS;
     round = node->largest_round > round ? node->largest_round : round;
     round += world_draw(4) != 0 ? 1 : 1 + world_draw(ROUND_LEAP);
-    struct disk before = *disk;
-    name_guests(host, guests, round);
-    if (guests != 0 && !world.is_calm && world_draw(LEAK) == 0) {
-        // Config is told before it is durable, and a crash forgets it.
-        node_greet(host);
-        *disk = before;
-        node->is_running = false;
-        world_say("  host %u crashes before that is durable", host);
-        return;
-    }
     node->role = ROLE_PREPARING;
-    node->ballot = disk->promised = round << NODE_BITS | disk->config[own].node;
+    node->ballot = disk->promised = round << NODE_BITS | member_of(own);
     node->is_reading = false;
     disk->now.block++;
     for (uint32_t seat = 0; seat < world.seats; seat++) {
@@ -119,31 +44,15 @@ static void receive_prepare(uint32_t host, const struct letter *letter)
 {
     struct disk *disk = &world.disks[host];
     struct node *node = &world.nodes[host];
-    bool is_for_us = letter->to_incarnation == disk->incarnation ||
-                     world_has_mutant(MUTANT_ANY_LEADER_FILLS);
-    if (!is_for_us || !node_learn(host, letter->config)) {
-        return;
-    }
-    if (node_is_older(letter->config, disk->config)) {
-        node_answer(host, letter, LETTER_REFUSAL);
-        return;
-    }
-    if (!node->is_open && !disk->is_guest) {
-        return;
-    }
     if (letter->ballot < disk->promised) {
         node_answer(host, letter, LETTER_NACK);
         return;
     }
     if (letter->ballot > disk->promised) {
-        if (!world_has_mutant(MUTANT_CONFIG_WITH_LOG)) {
-            node_change_config(host, letter->config);
-        }
         disk->promised = letter->ballot;
         disk->now.block++;
         node->role = ROLE_FOLLOWER;
-        world_say("  host %u promises round %u%s", host, letter->ballot >> NODE_BITS,
-                  disk->is_guest ? " as a guest" : "");
+        world_say("  host %u promises round %u", host, letter->ballot >> NODE_BITS);
     }
     node_answer(host, letter, LETTER_PROMISE);
 }
@@ -167,18 +76,6 @@ static void send_log_to_all(uint32_t host)
             send_log(host, seat);
         }
     }
-}
-
-/* M4: the log and the vote come with one record. */
-static void become_member(uint32_t host)
-{
-    struct disk *disk = &world.disks[host];
-    if (disk->is_guest) {
-        totals.filled++;
-        world_say("  host %u is a member", host);
-    }
-    disk->is_guest = false;
-    world_note_member(host);
 }
 
 static void decide(uint32_t host)
@@ -223,7 +120,6 @@ static void maybe_lead(uint32_t host)
     node->decided = 0;
     world_say("host %u leads round %u, length %u", host, node->ballot >> NODE_BITS,
               disk->log.length);
-    become_member(host);
     world_check_leader(host);
     send_log_to_all(host);
     decide(host);
@@ -234,14 +130,13 @@ static void receive_promise(uint32_t host, const struct letter *letter)
     struct node *node = &world.nodes[host];
     uint32_t seat = world_seat_of(letter->from);
     struct peer *peer = &node->peers[seat];
-    bool votes = !letter->is_guest || world_has_mutant(MUTANT_GUESTS_PROMISE);
     if (letter->ballot != node->ballot || node->role == ROLE_FOLLOWER) {
         return;
     }
     if (node->role == ROLE_LEADER) {
         peer->has_promised = true;
         send_log(host, seat);
-    } else if (votes) {
+    } else {
         peer->has_promised = true;
         peer->promised_log = letter->log;
         maybe_lead(host);
@@ -270,20 +165,13 @@ static void receive_accept(uint32_t host, const struct letter *letter)
         return;
     }
     bool is_new = disk->log.accepted < letter->ballot;
-    if (is_new && letter->log.length < letter->sync_length &&
-        !world_has_mutant(MUTANT_FIRST_PIECE)) {
+    if (is_new && letter->log.length < letter->sync_length) {
         return; // staged beside the own log
-    }
-    if (world_has_mutant(MUTANT_CONFIG_WITH_LOG)) {
-        node_change_config(host, letter->config);
     }
     if (is_new || letter->log.length > disk->log.length) {
         disk->log = letter->log;
         disk->log.accepted = letter->ballot;
         disk->now.block++;
-    }
-    if (is_new) {
-        become_member(host);
     }
     node_answer(host, letter, LETTER_ACCEPTED);
 }
@@ -317,9 +205,9 @@ void node_read(uint32_t host)
 static void receive_read_round(uint32_t host, const struct letter *letter)
 {
     const struct disk *disk = &world.disks[host];
-    bool follows = disk->log.accepted == letter->ballot && !disk->is_guest;
+    bool follows = disk->log.accepted == letter->ballot;
     if (letter->ballot == disk->promised && world.nodes[host].role == ROLE_FOLLOWER &&
-        (follows || world_has_mutant(MUTANT_READS_OF_ANYBODY))) {
+        follows) {
         node_answer(host, letter, LETTER_ROUND_ACK);
     }
 }
@@ -351,6 +239,9 @@ static void receive_round_ack(uint32_t host, const struct letter *letter)
 static void receive_voting(uint32_t host, const struct letter *letter)
 {
     switch (letter->type) {
+    case LETTER_PREPARE:
+        receive_prepare(host, letter);
+        break;
     case LETTER_PROMISE:
         receive_promise(host, letter);
         break;
@@ -373,8 +264,6 @@ static void receive_voting(uint32_t host, const struct letter *letter)
         break;
     case LETTER_HELLO:
     case LETTER_HELLO_REPLY:
-    case LETTER_REFUSAL:
-    case LETTER_PREPARE:
         break;
     }
 }
@@ -390,14 +279,8 @@ void node_receive(uint32_t host, const struct letter *letter)
     if (is_admitted && round > node->largest_round) {
         node->largest_round = round;
     }
-    bool is_read = letter->type == LETTER_READ_ROUND || letter->type == LETTER_ROUND_ACK;
-    is_admitted = is_admitted || (is_read && world_has_mutant(MUTANT_READS_OF_ANYBODY));
     if (letter->type == LETTER_HELLO_REPLY) {
         node_receive_hello_reply(host, letter);
-    } else if (letter->type == LETTER_REFUSAL) {
-        (void)node_learn(host, letter->config);
-    } else if (letter->type == LETTER_PREPARE) {
-        receive_prepare(host, letter);
     } else if (is_admitted && node->is_open) {
         receive_voting(host, letter);
     }

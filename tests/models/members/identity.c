@@ -1,5 +1,5 @@
 /*
- * identity.c - which directory a node is: Config, guests, what others remember of it, the gate.
+ * identity.c - which directory a node is: guests, what others remember of it, the gate.
  * Each function is a step that is durable before its letters leave.
  */
 #include "models/members/members.h"
@@ -7,64 +7,6 @@
 #include <string.h>
 
 enum { BOOT_STEP = 1000 };
-
-/* ---- Config ---- */
-
-bool node_is_later(const struct member *left, const struct member *right)
-{
-    return left->named != right->named ? left->named > right->named
-                                       : left->node > right->node;
-}
-
-static uint32_t age_of(const struct member *config)
-{
-    uint32_t newest = 0;
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        newest = config[seat].named > newest ? config[seat].named : newest;
-    }
-    return newest;
-}
-
-/* M3: in any seat. */
-bool node_is_older(const struct member *config, const struct member *than)
-{
-    if (world_has_mutant(MUTANT_CONFIG_NOT_COMPARED) && !world.is_calm) {
-        return false;
-    }
-    if (world_has_mutant(MUTANT_ONE_AGE)) {
-        return age_of(config) < age_of(than);
-    }
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        if (node_is_later(&than[seat], &config[seat])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void node_take_later(struct member *config, const struct member *from)
-{
-    bool takes_all = world_has_mutant(MUTANT_ONE_AGE) && node_is_older(config, from);
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        bool is_later = node_is_later(&from[seat], &config[seat]);
-        if (world_has_mutant(MUTANT_ONE_AGE) ? takes_all : is_later) {
-            config[seat] = from[seat];
-        }
-    }
-}
-
-/* What was remembered of a seat belongs to the member before. */
-void node_change_config(uint32_t host, const struct member *config)
-{
-    struct disk *disk = &world.disks[host];
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        if (disk->config[seat].incarnation != config[seat].incarnation) {
-            disk->seen[seat] = (struct life){0};
-            world.nodes[host].peers[seat] = (struct peer){.heard_at = world.now};
-        }
-    }
-    memcpy(disk->config, config, sizeof disk->config);
-}
 
 /* ---- letters ---- */
 
@@ -75,12 +17,10 @@ struct letter node_write(uint32_t host, enum letter_type type, uint32_t to)
                             .from = host,
                             .to = to,
                             .incarnation = disk->incarnation,
-                            .to_incarnation = disk->config[to].incarnation,
+                            .to_incarnation = member_of(to),
                             .now = disk->now,
-                            .is_guest = disk->is_guest,
                             .ballot = type == LETTER_HELLO ? disk->promised
                                                            : world.nodes[host].ballot};
-    memcpy(letter.config, disk->config, sizeof letter.config);
     return letter;
 }
 
@@ -128,16 +68,6 @@ static void begin_boot(struct disk *disk)
     disk->now.block += world_has_mutant(MUTANT_STARTS_COUNT);
 }
 
-/* Of mutants only. Without a Config that names them guests could not pass the gate. */
-static bool is_unguarded(const struct disk *disk)
-{
-    bool lets_guests_in = world_has_mutant(MUTANT_GUEST_UNGUARDED) ||
-                          world_has_mutant(MUTANT_ANY_LEADER_FILLS) ||
-                          world_has_mutant(MUTANT_CONFIG_WITH_LOG) ||
-                          world_has_mutant(MUTANT_READS_OF_ANYBODY);
-    return world_has_mutant(MUTANT_NO_GATE) || (disk->is_guest && lets_guests_in);
-}
-
 void node_start(uint32_t host)
 {
     struct disk *disk = &world.disks[host];
@@ -150,9 +80,8 @@ void node_start(uint32_t host)
     disk->written = disk->place;
     begin_boot(disk);
     *node = (struct node){.is_running = true,
-                          .is_open = is_unguarded(disk),
+                          .is_open = world_has_mutant(MUTANT_NO_GATE),
                           .is_rolled_back = is_rolled_back};
-    memcpy(node->known, disk->config, sizeof node->known);
     world_say("host %u starts: incarnation %u%s, promised %u, accepted %u, length %u",
               host, disk->incarnation, disk->is_guest ? " (guest)" : "",
               disk->promised >> NODE_BITS, disk->log.accepted >> NODE_BITS,
@@ -201,35 +130,7 @@ bool node_remembers_more(const struct disk *disk, const struct life *seen)
            !is_own_past(disk, seen);
 }
 
-/* ---- members (M5) ---- */
-
-/* M1: no Config names this guest. */
-static bool is_unnamed(const struct disk *disk, uint32_t seat)
-{
-    return disk->is_guest && disk->config[seat].incarnation != disk->incarnation;
-}
-
-/* A later member of any seat, told by anybody. False: it is this node's own seat. */
-bool node_learn(uint32_t host, const struct member *config)
-{
-    struct disk *disk = &world.disks[host];
-    struct node *node = &world.nodes[host];
-    uint32_t own = world_seat_of(host);
-    if (world_has_mutant(MUTANT_CONFIG_NOT_COMPARED) && !world.is_calm) {
-        return true;
-    }
-    node_take_later(node->known, config);
-    if (!is_unnamed(disk, own) && node->known[own].incarnation != disk->incarnation) {
-        world_say("  host %u was replaced", host);
-        totals.replaced++;
-        disown(host);
-        return false;
-    }
-    if (node->role != ROLE_FOLLOWER && node_is_older(disk->config, node->known)) {
-        node->role = ROLE_FOLLOWER;
-    }
-    return true;
-}
+/* ---- members (G1, G3) ---- */
 
 void node_note(struct life *seen, const struct life *shown)
 {
@@ -243,17 +144,11 @@ bool node_admits(uint32_t host, const struct letter *letter)
     struct disk *disk = &world.disks[host];
     uint32_t seat = world_seat_of(letter->from);
     struct life *seen = &disk->seen[seat];
-    struct peer *peer = &world.nodes[host].peers[seat];
-    if (world_has_mutant(MUTANT_ANY_LEADER_FILLS)) {
-        return true;
-    }
-    if (letter->incarnation != disk->config[seat].incarnation ||
+    if (letter->incarnation != member_of(seat) ||
         letter->to_incarnation != disk->incarnation || letter->now.boot < seen->boot) {
         return false;
     }
     node_note(seen, &letter->now);
-    peer->heard_at = world.now;
-    peer->votes = !letter->is_guest;
     return true;
 }
 
@@ -263,24 +158,12 @@ void node_receive_hello(uint32_t host, const struct letter *letter)
 {
     const struct disk *disk = &world.disks[host];
     uint32_t seat = world_seat_of(letter->from);
-    struct peer *peer = &world.nodes[host].peers[seat];
     struct letter reply = node_write(host, LETTER_HELLO_REPLY, seat);
-    bool is_member = letter->incarnation == disk->config[seat].incarnation;
+    bool is_member = letter->incarnation == member_of(seat);
     reply.seen = is_member ? disk->seen[seat] : (struct life){0};
     reply.seen_boot = letter->now.boot;
     reply.to_incarnation = letter->incarnation;
-    // An appointment that is only heard of counts. Unlike the core, the voucher remembers nothing.
-    if (letter->incarnation == world.nodes[host].known[seat].incarnation) {
-        reply.config[seat] = world.nodes[host].known[seat];
-    }
     world_post(&reply);
-    if (letter->is_guest && letter->incarnation != disk->config[seat].incarnation) {
-        peer->guest = letter->incarnation;
-        peer->guest_heard_at = world.now;
-    }
-    if (world.has_hearsay) {
-        (void)node_learn(host, letter->config);
-    }
 }
 
 static void count_voucher(uint32_t host, uint32_t seat)
@@ -302,20 +185,16 @@ static void count_voucher(uint32_t host, uint32_t seat)
 void node_receive_hello_reply(uint32_t host, const struct letter *letter)
 {
     const struct disk *disk = &world.disks[host];
-    uint32_t own = world_seat_of(host);
     uint32_t seat = world_seat_of(letter->from);
     if (letter->seen_boot != disk->now.boot ||
-        letter->to_incarnation != disk->incarnation || is_unnamed(disk, own)) {
+        letter->to_incarnation != disk->incarnation || disk->is_guest) {
         return;
     }
-    if (letter->config[own].incarnation != disk->incarnation) {
-        (void)node_learn(host, letter->config);
-    } else if (node_remembers_more(disk, &letter->seen)) {
+    if (node_remembers_more(disk, &letter->seen)) {
         world_say("  host %u: another one remembers more of it", host);
         totals.amnesia++;
         disown(host);
-    } else if (letter->incarnation == world.nodes[host].known[seat].incarnation &&
-               !letter->is_guest) {
+    } else if (letter->incarnation == member_of(seat)) {
         count_voucher(host, seat);
     }
 }

@@ -67,8 +67,6 @@ static const char *walk(uint64_t seed, bool seeks_losses)
          i--) {
         world_step();
     }
-    // Of a majority that votes all the others must come back. Sometimes fewer are left: a disk was
-    // lost while the guest in place of a silent member was being filled. That waits for a person.
     bool has_majority = world_count_members(SEATS_MAX) >= world.quorum;
     if (world.found != NULL || world_calms_down()) {
         return world.found;
@@ -101,10 +99,8 @@ int main(int argc, char **argv)
         found = walk((options.seed << 32) + number, options.seeks_losses);
     }
     printf("%" PRIu64 " walks: %" PRIu64 " writes, %" PRIu64 " reads, %" PRIu64
-           " guests named, %" PRIu64 " filled, %" PRIu64 " members replaced, %" PRIu64
            " remembered better by others, %" PRIu64 " clusters wait for a person\n",
-           number - first, totals.writes, totals.reads, totals.named, totals.filled,
-           totals.replaced, totals.amnesia, totals.waiting);
+           number - first, totals.writes, totals.reads, totals.amnesia, totals.waiting);
     if (found != NULL) {
         printf("found=%s in walk %" PRIu64 "\n", found, number - 1);
     }

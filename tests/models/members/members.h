@@ -1,6 +1,7 @@
 /*
  * members.h - who may vote when directories are copied, put back, emptied, moved and rolled back:
- * random walks through rules M1 to M5 (src/paxos/members.c) and the gate G2 (src/paxos/gate.c).
+ * random walks through rule M1 (src/paxos/members.c) and the gate G2 (src/paxos/gate.c). The members
+ * never change here, so a guest stays outside; ../changes admits it.
  *
  * A seat has two hosts: seat s is served from host s, and from host s + seats, where another
  * directory of the same seat may run. A letter reaches either of the two that run.
@@ -22,34 +23,18 @@ enum {
     COPIES_MAX = 5, // of each seat's directory
     LIVES_MAX = 16, // earlier boots that a disk remembers
     NODE_BITS = 13, // a ballot: the round above, the proposer's node number below
-    SILENT =
-        300, // time is counted in letters: a member silent for so long may be replaced
 };
 
 /* Deliberate mistakes: tests/models/mutants.txt says which walks must find each. */
 enum mutant {
     MUTANT_NONE = 0,
-    MUTANT_GUESTS_PROMISE, // promises of guests count
-    MUTANT_COPIES_VOTE,    // a copy is not noticed at its start: one voucher lets it vote
-    MUTANT_BOOTS_BY_SIZE,  // boots rise by one, and only the larger number counts
-    MUTANT_ANY_LEADER_FILLS,    // without a naming: a seat is whoever answers there
-    MUTANT_ONE_AGE,             // the newest naming alone says which Config is older
-    MUTANT_FIRST_PIECE,         // a guest votes once it has the first piece of the log
-    MUTANT_CONFIG_NOT_COMPARED, // an acceptor takes any Config
-    MUTANT_CONFIG_WITH_LOG,     // Config is stored with the log, not with the promise
-    MUTANT_READS_OF_ANYBODY,    // read rounds without incarnations
-    MUTANT_GUEST_UNGUARDED,     // a guest is filled without having passed the gate
-    MUTANT_NO_GATE,             // a member votes at once
-    MUTANT_NOBODY_REMEMBERS,    // what peers remember of a member is not compared
-    MUTANT_BLOCKS_IGNORED,      // only boots are compared
-    MUTANT_STARTS_COUNT,        // the block of a start counts like one with a record
+    MUTANT_COPIES_VOTE,   // a copy is not noticed at its start: one voucher lets it vote
+    MUTANT_BOOTS_BY_SIZE, // boots rise by one, and only the larger number counts
+    MUTANT_NO_GATE,       // a member votes at once
+    MUTANT_NOBODY_REMEMBERS, // what peers remember of a member is not compared
+    MUTANT_BLOCKS_IGNORED,   // only boots are compared
+    MUTANT_STARTS_COUNT,     // the block of a start counts like one with a record
     MUTANTS,
-};
-
-struct member { // who holds a seat
-    uint32_t incarnation;
-    uint32_t node;
-    uint32_t named; // round of the ballot that named it; 0: there from the start
 };
 
 struct life {
@@ -69,7 +54,6 @@ struct disk {
     uint32_t written; // and where it was written: elsewhere if it is a copy
     bool is_guest;
     uint32_t incarnation;
-    struct member config[SEATS_MAX];
     uint32_t promised;
     struct log log;
     struct life now;
@@ -80,10 +64,6 @@ struct disk {
 enum role { ROLE_FOLLOWER = 0, ROLE_PREPARING, ROLE_LEADER };
 
 struct peer {
-    uint64_t heard_at; // the member that Config names
-    bool votes;        // so it said
-    uint32_t guest;    // incarnation of a guest that answers at this seat
-    uint64_t guest_heard_at;
     bool vouched;
     bool has_promised;
     struct log promised_log;
@@ -98,7 +78,6 @@ struct node { // a process: all of this is lost when it ends
     enum role role;
     uint32_t ballot;
     uint32_t largest_round; // of any ballot heard of
-    struct member known[SEATS_MAX];
     struct peer peers[SEATS_MAX];
     uint32_t sync_length;
     uint32_t decided;
@@ -109,9 +88,8 @@ struct node { // a process: all of this is lost when it ends
 };
 
 enum letter_type {
-    LETTER_HELLO,       // also a guest's wish to be named
+    LETTER_HELLO,
     LETTER_HELLO_REPLY, // what the sender remembers of the receiver
-    LETTER_REFUSAL,     // of a Prepare, for its Config
     LETTER_PREPARE,
     LETTER_PROMISE,
     LETTER_NACK,
@@ -130,8 +108,6 @@ struct letter {
     struct life now;
     struct life seen;   // HELLO_REPLY
     uint32_t seen_boot; // HELLO_REPLY: the boot whose Hello is answered
-    bool is_guest;
-    struct member config[SEATS_MAX];
     uint32_t ballot;
     struct log log;
     uint32_t sync_length;
@@ -146,10 +122,7 @@ struct world {
     bool has_roll_backs;
     // of this walk
     uint64_t random;
-    uint64_t now;
     bool is_calm;       // nothing breaks any more
-    bool is_patient;    // M2: guests are named once the member was silent
-    bool has_hearsay;   // Config is heard of outside of refusals and Prepare
     uint32_t greetings; // 1 to 4: how often nodes ask each other
     uint32_t breaks;    // mask: what may break
     uint32_t last_incarnation;
@@ -158,8 +131,7 @@ struct world {
     struct disk disks[HOSTS_MAX];
     struct node nodes[HOSTS_MAX];
     struct disk copies[SEATS_MAX][COPIES_MAX];
-    uint32_t holders[SEATS_MAX]; // host of the seat's latest member
-    uint32_t groups[HOSTS_MAX];  // letters travel within a group
+    uint32_t groups[HOSTS_MAX]; // letters travel within a group
     struct letter letters[LETTERS_MAX];
     uint32_t letter_count;
     uint32_t chosen[SLOTS_MAX];
@@ -170,15 +142,18 @@ struct world {
 struct totals {
     uint64_t writes;
     uint64_t reads;
-    uint64_t named;
-    uint64_t filled;   // guests that became members
-    uint64_t replaced; // members that became guests (M5)
-    uint64_t amnesia;  // peers remembered more (G2)
-    uint64_t waiting;  // clusters without a majority in the end
+    uint64_t amnesia; // peers remembered more (G2)
+    uint64_t waiting; // clusters without a majority in the end
 };
 
 extern struct world world;
 extern struct totals totals;
+
+/* The incarnation that Config lists, and the node number of its ballots. */
+static inline uint32_t member_of(uint32_t seat)
+{
+    return seat + 1;
+}
 
 /* ---- world.c ---- */
 bool world_has_mutant(enum mutant mutant);
@@ -187,7 +162,7 @@ void world_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void world_begin(uint64_t seed);
 /* One thing happens, good or bad. */
 void world_step(void);
-/* Nothing breaks any more: true if all seats vote and a write is decided in the end. */
+/* Nothing breaks any more: true if a write is decided in the end. */
 bool world_calms_down(void);
 /* Members with good disks: a majority of them must be enough. */
 uint32_t world_count_members(uint32_t but_seat);
@@ -198,15 +173,9 @@ void world_tell_all(uint32_t host);
 uint32_t world_count_chosen(void);
 void world_note_decided(uint32_t slot, uint32_t value, uint32_t ballot);
 void world_check_leader(uint32_t host);
-void world_note_member(uint32_t host);
 void world_find(const char *what);
 
 /* ---- identity.c ---- */
-bool node_is_later(const struct member *left, const struct member *right);
-/* M3: in any seat. */
-bool node_is_older(const struct member *config, const struct member *than);
-void node_take_later(struct member *config, const struct member *from);
-void node_change_config(uint32_t host, const struct member *config);
 /* A letter to fill in; its header is done. */
 struct letter node_write(uint32_t host, enum letter_type type, uint32_t to);
 void node_post_to_all(uint32_t host, enum letter_type type);
@@ -216,8 +185,6 @@ void node_start(uint32_t host);
 /* What a member remembers of another one (G3), and whether that is more than its disk does. */
 void node_note(struct life *seen, const struct life *shown);
 bool node_remembers_more(const struct disk *disk, const struct life *seen);
-/* Members that anybody told of. False: this node was replaced, and starts as a guest (M5). */
-bool node_learn(uint32_t host, const struct member *config);
 /* G1, G4: from the member that Config names, to this very directory. */
 bool node_admits(uint32_t host, const struct letter *letter);
 void node_receive_hello(uint32_t host, const struct letter *letter);

@@ -98,37 +98,13 @@ void world_check_leader(uint32_t host)
 
 /* ---- who is a member ---- */
 
-void world_note_member(uint32_t host)
-{
-    uint32_t seat = world_seat_of(host);
-    uint32_t holder = world.holders[seat];
-    if (node_is_later(&world.disks[host].config[seat],
-                      &world.disks[holder].config[seat]) ||
-        world.disks[holder].config[seat].incarnation != world.disks[holder].incarnation) {
-        world.holders[seat] = host;
-    }
-}
-
-static struct member latest_of(uint32_t seat)
-{
-    struct member latest = world.disks[0].config[seat];
-    for (uint32_t host = 0; host < 2 * world.seats; host++) {
-        const struct member *stored = &world.disks[host].config[seat];
-        const struct member *known = &world.nodes[host].known[seat];
-        latest = node_is_later(stored, &latest) ? *stored : latest;
-        latest = node_is_later(known, &latest) ? *known : latest;
-    }
-    return latest;
-}
-
 uint32_t world_count_members(uint32_t but_seat)
 {
     uint32_t count = 0;
     for (uint32_t seat = 0; seat < world.seats; seat++) {
-        const struct disk *disk = &world.disks[world.holders[seat]];
+        const struct disk *disk = &world.disks[seat];
         count += seat != but_seat && !disk->is_guest && disk->written == disk->place &&
-                 !world.nodes[world.holders[seat]].is_rolled_back &&
-                 latest_of(seat).incarnation == disk->incarnation;
+                 !world.nodes[seat].is_rolled_back;
     }
     return count;
 }
@@ -146,8 +122,8 @@ static bool is_known_better(uint32_t host)
 {
     uint32_t seat = world_seat_of(host);
     for (uint32_t other = 0; other < world.seats; other++) {
-        const struct disk *disk = &world.disks[world.holders[other]];
-        if (disk->config[seat].incarnation == world.disks[host].incarnation &&
+        const struct disk *disk = &world.disks[other];
+        if (member_of(seat) == world.disks[host].incarnation &&
             node_remembers_more(&world.disks[host], &disk->seen[seat])) {
             return true;
         }
@@ -177,7 +153,6 @@ static void deliver(const struct letter *letter)
         return;
     }
     uint32_t host = there[world_draw(count)];
-    world.now++;
     if (!comes_too_early(host, letter)) {
         node_receive(host, letter);
     }
@@ -223,7 +198,7 @@ static void lay_copy(uint32_t host)
 /* A copy of any age takes the place of the member's directory, or an empty one does. */
 static void put_back(uint32_t seat)
 {
-    uint32_t host = world.holders[seat];
+    uint32_t host = seat;
     if (!can_spare(seat)) {
         return;
     }
@@ -231,7 +206,6 @@ static void put_back(uint32_t seat)
     if (world_draw(3) == 0) {
         struct disk *disk = &world.disks[host];
         *disk = (struct disk){.is_used = true, .place = disk->place};
-        memcpy(disk->config, world.copies[seat][0].config, sizeof disk->config);
     }
     world_say("PUT BACK host %u, length %u", host, world.disks[host].log.length);
     if (world_draw(3) != 0) {
@@ -241,7 +215,7 @@ static void put_back(uint32_t seat)
 
 static void move(uint32_t seat)
 {
-    uint32_t host = world.holders[seat];
+    uint32_t host = seat;
     if (can_spare(seat)) {
         world_say("MOVED host %u", host);
         world.disks[host].place = ++world.last_place;
@@ -252,26 +226,24 @@ static void move(uint32_t seat)
 /* Another directory of the seat runs beside the member: a copy, or an old original again. */
 static void run_beside(uint32_t seat)
 {
-    uint32_t holder = world.holders[seat];
-    uint32_t host = holder == seat ? seat + world.seats : seat;
+    uint32_t host = seat + world.seats;
     if (world.nodes[host].is_running) {
         return;
     }
     if (!world.disks[host].is_used || world_draw(2) == 0) {
         lay_copy(host);
     }
-    world_say("BESIDE host %u: host %u", holder, host);
+    world_say("BESIDE host %u: host %u", seat, host);
     node_start(host);
 }
 
 /* The same while the member is cut off, alone or with one other. */
 static void replace_cut_off(uint32_t seat)
 {
-    uint32_t holder = world.holders[seat];
     memset(world.groups, 0, sizeof world.groups);
-    world.groups[holder] = 1;
+    world.groups[seat] = 1;
     world.groups[world_draw(2 * world.seats)] = 1;
-    world_say("CUT OFF host %u", holder);
+    world_say("CUT OFF host %u", seat);
     run_beside(seat);
 }
 
@@ -279,8 +251,8 @@ void world_tell_all(uint32_t host)
 {
     uint32_t seat = world_seat_of(host);
     for (uint32_t i = 0; i < world.seats; i++) {
-        struct disk *disk = &world.disks[world.holders[i]];
-        if (disk->config[seat].incarnation == world.disks[host].incarnation) {
+        struct disk *disk = &world.disks[i];
+        if (member_of(seat) == world.disks[host].incarnation) {
             node_note(&disk->seen[seat], &world.disks[host].now);
         }
     }
@@ -289,11 +261,8 @@ void world_tell_all(uint32_t host)
 /* The disk is as it was once, in its place: no trace is left. What it said has arrived. */
 static void roll_back(uint32_t seat)
 {
-    uint32_t host = world.holders[seat];
+    uint32_t host = seat;
     const struct disk *image = any_copy(seat);
-    for (uint32_t i = 0; i < COPIES_MAX && !image->is_guest; i++) {
-        image = any_copy(seat); // that it was a guest then is rare, and worth a look
-    }
     if (!can_spare(seat) || image->place != world.disks[host].place) {
         return;
     }
@@ -369,14 +338,11 @@ void world_step(void)
 {
     uint32_t chance = world_draw(1000);
     uint32_t seat = world_draw(world.seats);
-    uint32_t host =
-        world_draw(4) != 0 ? world.holders[seat] : world_draw(2 * world.seats);
+    uint32_t host = world_draw(4) != 0 ? seat : world_draw(2 * world.seats);
     if (chance < 700) {
         deliver_one();
     } else if (chance < 720) {
         node_take_over(host);
-    } else if (chance < 740) {
-        use_leaders(node_take_over); // to name guests
     } else if (chance < 800) {
         use_leaders(node_propose);
     } else if (chance < 860) {
@@ -391,7 +357,7 @@ void world_step(void)
     } else if (chance < 965) {
         start_again(host);
     } else if (chance < 980) {
-        world.copies[seat][world_draw(COPIES_MAX)] = world.disks[world.holders[seat]];
+        world.copies[seat][world_draw(COPIES_MAX)] = world.disks[seat];
     } else {
         break_something(seat);
     }
@@ -406,22 +372,15 @@ void world_begin(uint64_t seed)
                           .mutant = world.mutant,
                           .prints = world.prints,
                           .has_roll_backs = world.has_roll_backs,
-                          .random = seed * 0x9E3779B97F4A7C15u + 1,
-                          .now = SILENT};
+                          .random = seed * 0x9E3779B97F4A7C15u + 1};
     world = fresh;
-    world.is_patient = world_draw(2) == 0;
-    world.has_hearsay = world_draw(2) == 0;
     world.greetings = 1 + world_draw(4);
     world.breaks = world_draw(1u << BREAKS);
     for (uint32_t seat = 0; seat < world.seats; seat++) {
         struct disk *disk = &world.disks[seat];
-        world.holders[seat] = seat;
         disk->is_used = true;
         disk->incarnation = ++world.last_incarnation;
         disk->place = disk->written = ++world.last_place;
-        for (uint32_t i = 0; i < world.seats; i++) {
-            disk->config[i] = (struct member){.incarnation = i + 1, .node = i + 1};
-        }
     }
     for (uint32_t seat = 0; seat < world.seats; seat++) {
         world.copies[seat][0] = world.disks[seat];
@@ -439,44 +398,30 @@ static void deliver_all(void)
 static void greet_all(void)
 {
     for (uint32_t seat = 0; seat < world.seats; seat++) {
-        node_greet(world.holders[seat]);
+        node_greet(seat);
     }
     deliver_all();
-}
-
-static bool all_vote(void)
-{
-    for (uint32_t seat = 0; seat < world.seats; seat++) {
-        const struct node *node = &world.nodes[world.holders[seat]];
-        if (world.disks[world.holders[seat]].is_guest || !node->is_open) {
-            return false;
-        }
-    }
-    return true;
 }
 
 bool world_calms_down(void)
 {
     world_say("---- nothing breaks any more");
-    world.is_calm = world.has_hearsay = true;
+    world.is_calm = true;
     world.letter_count = 0;
     memset(world.groups, 0, sizeof world.groups);
     for (uint32_t seat = 0; seat < world.seats; seat++) {
-        uint32_t holder = world.holders[seat];
-        world.nodes[holder == seat ? seat + world.seats : seat] = (struct node){0};
-        start_again(holder);
+        world.nodes[seat + world.seats] = (struct node){0};
+        start_again(seat);
     }
     for (uint32_t turn = 0; turn < CALM_TURNS && world.found == NULL; turn++) {
-        uint32_t host = world.holders[world_draw(world.seats)];
-        greet_all();
-        world.now += SILENT;
+        uint32_t host = world_draw(world.seats);
         greet_all();
         node_take_over(host);
         deliver_all();
         uint32_t chosen = world_count_chosen();
         node_propose(host);
         deliver_all();
-        if (all_vote() && (world_count_chosen() > chosen || chosen == SLOTS_MAX)) {
+        if (world_count_chosen() > chosen || chosen == SLOTS_MAX) {
             return true;
         }
     }

@@ -1,5 +1,5 @@
 /*
- * changed.h - a rig whose cluster has switched (Z11) and changed its members.
+ * changed.h - a rig whose cluster has changed its members.
  *
  * Thread: any.
  */

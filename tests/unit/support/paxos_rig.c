@@ -234,7 +234,6 @@ void paxos_rig_step(struct paxos_rig *rig, const struct paxos_event *event)
 {
     struct paxos_event now = *event;
     now.now_ms = rig->now_ms;
-    now.is_applying |= rig->is_applying;
     paxos_step(rig->core, &now, &rig->effects);
     rig->view = paxos_view_of(rig->core);
     if (rig->watch != NULL) {

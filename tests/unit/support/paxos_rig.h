@@ -22,7 +22,6 @@ struct paxos_rig {
     struct paxos_view view;
     uint64_t now_ms;
     uint64_t block;
-    bool is_applying;                        // of every event
     struct paxos_entry entries[RIG_ENTRIES]; // of the message under way
     // Who watches each step, or NULL; event NULL: the core has just been made.
     void (*watch)(void *context, const struct paxos_event *event);
