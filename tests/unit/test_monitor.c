@@ -492,7 +492,7 @@ static const struct falsehood FALSEHOODS[] = {
     {"ballot out of turn", RULE_E4, open_gate, take_over, draw_a_larger_ballot,
      PAXOS_TRACE_TAKE_OVER},
     {"happy without a leader", RULE_E3, open_gate, tick, is_happy, 0},
-    {"Config that changes", RULE_C8, open_gate, tick, another_config, 0},
+    {"Config that changes", RULE_Z1, open_gate, tick, another_config, 0},
     {"another boot's message", RULE_D3, open_gate, tick, said_by_another, 0},
 };
 

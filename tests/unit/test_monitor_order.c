@@ -196,11 +196,6 @@ static void say_it_last(struct told *step, uint32_t type)
     *message = swapped;
 }
 
-static void accept_afterwards(struct told *step)
-{
-    say_it_last(step, PAXOS_ACCEPT);
-}
-
 static void accept_of_the_new_ballot(struct told *step)
 {
     find(step, PAXOS_ACCEPT)->ballot = step->view.promised;
@@ -215,8 +210,8 @@ static void accept_to_a_stranger(struct told *step)
 static void a_leader_may_send_accepts_and_then_take_over(void **state)
 {
     (void)state;
-    void (*const falsehoods[])(struct told *step) = {
-        NULL, accept_afterwards, accept_of_the_new_ballot, accept_to_a_stranger};
+    void (*const falsehoods[])(struct told *step) = {NULL, accept_of_the_new_ballot,
+                                                     accept_to_a_stranger};
     for (size_t i = 0; i < sizeof falsehoods / sizeof falsehoods[0]; i++) {
         struct under_test test;
         lead_unhappily(&test);

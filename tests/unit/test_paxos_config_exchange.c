@@ -65,19 +65,12 @@ static void a_member_leaves_only_for_a_later_settled_config(void **state)
     paxos_rig_fini(&rig);
 }
 
-static void a_stranger_is_told_the_durable_config_after_the_switch(void **state)
+static void a_stranger_is_told_the_durable_config(void **state)
 {
     (void)state;
     struct paxos_rig rig;
-    paxos_rig_make(&rig);
-    struct paxos_message call = paxos_rig_hello(&rig, 5);
-    paxos_rig_must_ignore(&rig, &call); // an earlier release could not read the reply
-    for (int i = 0; i < 10; i++) {
-        paxos_rig_tick(&rig);
-        assert_null(paxos_rig_sent_now(&rig, PAXOS_ROSTER, 1));
-    }
-    paxos_rig_fini(&rig);
     changed_make(&rig, "vvv");
+    struct paxos_message call = paxos_rig_hello(&rig, 5);
     paxos_rig_promise(&rig, paxos_rig_ballot(LATER, 1));
     (void)hear(&rig, paxos_rig_sync(&rig, rig.view.promised, 1));
     (void)hear(&rig, call);
@@ -329,7 +322,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_leaves_only_for_a_later_settled_config),
-        cmocka_unit_test(a_stranger_is_told_the_durable_config_after_the_switch),
+        cmocka_unit_test(a_stranger_is_told_the_durable_config),
         cmocka_unit_test(a_joining_node_learns_why_it_is_not_admitted),
         cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
         cmocka_unit_test(an_empty_directory_remembers_a_member_that_its_settings_lack),

@@ -53,52 +53,6 @@ static void it_neither_leads_nor_looks_fit_to(void **state)
     paxos_rig_fini(&rig);
 }
 
-enum { SILENT_MS = 3100, GUEST = 6 }; // Z6
-
-/* What seat 1 says of itself in its heartbeats. */
-static void hear_heartbeat(struct paxos_rig *rig, uint32_t faulty)
-{
-    struct paxos_message reply = paxos_rig_message(PAXOS_HEARTBEAT_REPLY, 1, rig);
-    reply.heartbeat_reply.round = rig->core->election.round;
-    reply.heartbeat_reply.abstains = reply.heartbeat_reply.gated = faulty;
-    paxos_rig_receive(rig, &reply);
-}
-
-/* Seat 1 can read Config, and a guest answers where seat 2 was. True: the leader names it. */
-static bool names_a_guest(struct paxos_rig *rig)
-{
-    struct paxos_message member = paxos_rig_message(PAXOS_MEMBERS, 1, rig);
-    member.members.config = *paxos_config_of(rig->core);
-    member.members.answers = rig->settings.nonce;
-    paxos_rig_receive(rig, &member);
-    struct paxos_message guest = paxos_rig_message(PAXOS_MEMBERS, 2, rig);
-    guest.from_incarnation = paxos_rig_incarnation(GUEST);
-    guest.members = member.members;
-    guest.members.config.is_guest = 1;
-    paxos_rig_receive(rig, &guest);
-    uint32_t named = 0;
-    for (int i = 0; i < 8 && named == 0; i++) {
-        paxos_rig_tick(rig);
-        named = paxos_config_of(rig->core)->named[2];
-    }
-    return named != 0;
-}
-
-static void a_member_that_does_not_vote_is_no_reason_to_name_a_guest(void **state)
-{
-    (void)state;
-    struct paxos_rig rig;
-    paxos_rig_make_leader(&rig);
-    struct paxos_message accepted = paxos_rig_accepted_from(&rig, 1, 0);
-    paxos_rig_receive(&rig, &accepted); // the ballot is settled
-    paxos_rig_wait(&rig, SILENT_MS);
-    hear_heartbeat(&rig, 1);
-    assert_false(names_a_guest(&rig));
-    hear_heartbeat(&rig, 0);
-    assert_true(names_a_guest(&rig));
-    paxos_rig_fini(&rig);
-}
-
 static void a_proposer_counts_no_vote_of_it_and_a_leader_sends_it_its_log(void **state)
 {
     (void)state;
@@ -418,7 +372,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(its_promise_binds_it_and_is_no_vote),
         cmocka_unit_test(it_neither_leads_nor_looks_fit_to),
-        cmocka_unit_test(a_member_that_does_not_vote_is_no_reason_to_name_a_guest),
         cmocka_unit_test(a_proposer_counts_no_vote_of_it_and_a_leader_sends_it_its_log),
         cmocka_unit_test(a_node_that_is_behind_does_not_lead),
         cmocka_unit_test(who_lacks_it_too_says_so),

@@ -43,6 +43,16 @@ static void entries_beyond_what_can_be_are_not_looked_at(void **state)
 
 /* ---- first contact ---- */
 
+/* A sender that does not respond to heartbeats is still told the members (Z5). */
+static void must_send_only_a_roster(struct paxos_rig *rig,
+                                    const struct paxos_message *hello)
+{
+    paxos_rig_receive(rig, hello);
+    assert_int_equal(rig->effects.persist.kind, PAXOS_PERSIST_NONE);
+    assert_int_equal(rig->effects.now_count + rig->effects.after_sync_count, 1);
+    assert_non_null(paxos_rig_sent_now(rig, PAXOS_ROSTER, hello->from));
+}
+
 static void hello_in_the_name_of_nobody_is_not_answered(void **state)
 {
     (void)state;
@@ -50,15 +60,15 @@ static void hello_in_the_name_of_nobody_is_not_answered(void **state)
     paxos_rig_make(&rig);
     struct paxos_message message = paxos_rig_hello(&rig, 1);
     message.hello.author = 3; // there is no such seat
-    paxos_rig_must_ignore(&rig, &message);
+    must_send_only_a_roster(&rig, &message);
     message.hello.author = 0; // that is the hearer
     message.hello.relayed = 1;
-    paxos_rig_must_ignore(&rig, &message);
+    must_send_only_a_roster(&rig, &message);
     message.hello.author = 1; // passed on by its author
-    paxos_rig_must_ignore(&rig, &message);
+    must_send_only_a_roster(&rig, &message);
     message.hello.author = 2; // not passed on, and another one's
     message.hello.relayed = 0;
-    paxos_rig_must_ignore(&rig, &message);
+    must_send_only_a_roster(&rig, &message);
     paxos_rig_fini(&rig);
 }
 

@@ -194,16 +194,12 @@ static bool hides_n3_once_formed(void *context, const struct nodes_frame *frame)
     return !has_formed || (frame->from != 2 && frame->to != 2);
 }
 
-static void a_member_that_delays_the_switch_is_named(void **state)
+static void a_founder_that_has_never_voted_can_be_removed(void **state)
 {
     (void)state;
     nodes = nodes_new(3);
     nodes->filter = hides_n3_once_formed;
-    for (uint32_t seat = 0; seat < 3; seat++) {
-        nodes->node[seat].replica->kv->level = LEVEL_ETCD;
-    }
-    expect(order(0, OP_MEMBER_REMOVE, "n3"), CS_OLD_RELEASE,
-           "release 0.5.0 or later at the same time. Start n3, or ");
+    expect(order(0, OP_MEMBER_REMOVE, "n3"), CS_OK, "n3 is no longer a member");
 }
 
 int main(void)
@@ -216,7 +212,7 @@ int main(void)
         TEST(a_new_node_is_not_ready_before_it_votes),
         TEST(only_a_request_that_was_never_sent_gets_503),
         TEST(the_loss_of_the_quorum_ends_all_requests),
-        cmocka_unit_test_teardown(a_member_that_delays_the_switch_is_named, stop),
+        cmocka_unit_test_teardown(a_founder_that_has_never_voted_can_be_removed, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

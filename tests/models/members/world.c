@@ -131,12 +131,21 @@ static bool is_known_better(uint32_t host)
     return false;
 }
 
+/* By the true rule: the assumption must not withhold a reply that only a mutant overlooks. */
+static bool exposes(const struct letter *letter, uint32_t host)
+{
+    enum mutant mutant = world.mutant;
+    world.mutant = MUTANT_NONE;
+    bool is_exposed = node_remembers_more(&world.disks[host], &letter->seen);
+    world.mutant = mutant;
+    return is_exposed;
+}
+
 /* The second assumption above. */
 static bool comes_too_early(uint32_t host, const struct letter *letter)
 {
     return letter->type == LETTER_HELLO_REPLY && world.nodes[host].is_rolled_back &&
-           !node_remembers_more(&world.disks[host], &letter->seen) &&
-           is_known_better(host);
+           !exposes(letter, host) && is_known_better(host);
 }
 
 static void deliver(const struct letter *letter)

@@ -87,6 +87,10 @@ helpers+=("$holder" "$renewer")
 # ---- two nodes are upgraded, and write snapshots, changes of members and a backup ----
 upgrade 0
 upgrade 1
+kill_nine 2 # until it has applied its log, it dials with the key of its name
+consens=$earlier start 2
+succeeds "the node of $release restarts" until_true 60 is_whole
+succeeds '... and leads' until_true 30 quietly cli "$earlier" root leader n3
 has_reports() { as_root "$(url 0)/-/members" | jq -e 'all(.members[]; .report != null)'; }
 succeeds "the state of the node of $release is known" until_true 30 has_reports
 is '... and it takes no offense at the reports of the others' '' \
