@@ -300,6 +300,9 @@ static void start_node(struct small_world *world, uint32_t at)
     memset(node->memory, 0, sizeof node->memory);
     CHECK(paxos_init(node->memory, &settings, &recovered) == world_core(node));
     step(world, at, (struct paxos_event){.type = PAXOS_EVENT_TICK});
+    if (view_of(node).role == PAXOS_GATED) {
+        open_gate(world, at);
+    }
 }
 
 /*

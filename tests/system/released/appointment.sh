@@ -23,10 +23,9 @@ replace() { # PROGRAM NODE WHAT
     resume "$1" "$2"
     until_true 60 all_ready && until_true 30 lead "$2"
     is "n$(($2 + 1)) $3, and leads" 0 $?
-    is '... and takes a write' created "$(put_until "$2" "key$((++writes))" 1)"
+    is '... and takes a write' created "$(put_until "$2" "written-by-${pids[$2]}" 1)"
 }
 stored='value of a,value of b,value of c,value of d,'
-writes=0
 
 for attempt in first second; do
     for i in 0 1 2; do : >"node-$i.log" && resume "$consens" $i; done
