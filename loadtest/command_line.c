@@ -237,8 +237,7 @@ static bool read_prefix(struct parser *parser, const char *value)
 {
     size_t bytes = strlen(value);
     if (bytes == 0 || bytes >= PLAN_PREFIX_BYTES ||
-        strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                      "0123456789-_.") != bytes) {
+        strspn(value, TEXT_ALPHANUMERIC "-_.") != bytes) {
         return refuse(parser, value, "expected 1 to 31 letters, digits, - _ .");
     }
     memcpy(parser->plan->prefix, value, bytes + 1);

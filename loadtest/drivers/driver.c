@@ -1,5 +1,6 @@
 #include "loadtest/drivers/driver.h"
 
+#include "base/hex.h"
 #include "base/plain_files.h"
 #include "base/text.h"
 
@@ -89,14 +90,6 @@ void driver_write_value(uint8_t *to, uint64_t value, uint32_t value_bytes)
     }
 }
 
-static int digit_of(uint8_t byte)
-{
-    if (byte >= '0' && byte <= '9') {
-        return byte - '0';
-    }
-    return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
 uint64_t driver_read_value(struct cs_view bytes)
 {
     uint64_t value = 0;
@@ -104,7 +97,7 @@ uint64_t driver_read_value(struct cs_view bytes)
         return DRIVER_NO_VALUE;
     }
     for (size_t i = 0; i < VALUE_ID_DIGITS; i++) {
-        int digit = digit_of(bytes.data[i]);
+        int digit = hex_digit_value(bytes.data[i]);
         if (digit < 0) {
             return DRIVER_NO_VALUE;
         }

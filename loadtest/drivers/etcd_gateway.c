@@ -7,21 +7,12 @@
 
 #include "loadtest/drivers/message.h"
 
+#include <openssl/evp.h>
+
 static void append_base64(struct cs_buffer *out, const uint8_t *bytes, size_t count)
 {
-    static const char alphabet[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    uint8_t *to = buffer_extend(out, (count + 2) / 3 * 4);
-    for (size_t i = 0; i < count; i += 3) {
-        size_t left = count - i;
-        uint32_t group = (uint32_t)bytes[i] << 16 |
-                         (left > 1 ? (uint32_t)bytes[i + 1] << 8 : 0U) |
-                         (left > 2 ? bytes[i + 2] : 0U);
-        *to++ = (uint8_t)alphabet[group >> 18];
-        *to++ = (uint8_t)alphabet[group >> 12 & 63];
-        *to++ = left > 1 ? (uint8_t)alphabet[group >> 6 & 63] : '=';
-        *to++ = left > 2 ? (uint8_t)alphabet[group & 63] : '=';
-    }
+    uint8_t *to = buffer_reserve(out, (count + 2) / 3 * 4 + 1); // with a NUL
+    out->bytes += (size_t)EVP_EncodeBlock(to, bytes, (int)count);
 }
 
 static void append_value(struct cs_buffer *out, const struct driver_operation *operation)

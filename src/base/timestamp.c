@@ -1,6 +1,8 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): strptime, timegm
 #include "base/timestamp.h"
 
+#include "base/text.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -13,7 +15,8 @@ static const char *
 take(const char *text, const char *format, size_t bytes, struct tm *out)
 {
     const char *rest = strptime(text, format, out);
-    return rest == text + bytes && memchr(text, ' ', bytes) == NULL ? rest : NULL;
+    return rest == text + bytes && text_is_graphic(view_of(text, bytes), "") ? rest
+                                                                             : NULL;
 }
 
 /* Discards a fraction, because the result is in whole seconds. */

@@ -1,5 +1,7 @@
 #include "config/outgoing.h"
 
+#include "config/address.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -72,8 +74,8 @@ bool outgoing_warn(const char *directory,
     }
     char *reserved = read_line(directory, "ip_local_reserved_ports");
     for (size_t i = 0; i < count; i++) {
-        const char *colon = strrchr(endpoints[i], ':');
-        unsigned long port = colon != NULL ? strtoul(colon + 1, NULL, DECIMAL) : 0;
+        const char *digits = address_split(endpoints[i]).port;
+        unsigned long port = digits != NULL ? strtoul(digits, NULL, DECIMAL) : 0;
         if (port >= first && port <= last && !is_reserved(reserved, port)) {
             error_add(out_warning, "%s port %lu (%s)",
                       out_warning->text[0] == '\0' ? "while this node is stopped, "

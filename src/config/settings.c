@@ -417,7 +417,7 @@ static bool choose_directory(const struct settings_source *source,
     }
     if (!is_given && is_numbered) {
         (void)snprintf(data, data_bytes, SETTINGS_DATA_DEFAULT "-%s",
-                       strrchr(own->http, ':') + 1);
+                       address_split(own->http).port);
     }
     name_directory(settings);
     bool is_from_file =

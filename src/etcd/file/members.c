@@ -5,6 +5,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 #include "etcd/file/members.h"
 
+#include "base/extremes.h"
 #include "etcd/file/message.h"
 
 #include <jansson.h>
@@ -287,9 +288,8 @@ static void replay(struct reading *reading, uint64_t after, uint64_t last)
 
 static int compare_ids(const void *left, const void *right)
 {
-    uint64_t left_id = ((const struct etcd_member *)left)->id;
-    uint64_t right_id = ((const struct etcd_member *)right)->id;
-    return (left_id > right_id) - (left_id < right_id);
+    return compare_numbers(((const struct etcd_member *)left)->id,
+                           ((const struct etcd_member *)right)->id);
 }
 
 bool etcd_members_read(struct bolt *bolt,

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/tree.h"
 #include "kv/auth/account_records.h"
 #include "kv/state.h"
@@ -30,7 +31,7 @@ static struct cs_view name_of_account(const struct stored_account *stored)
 static int compare_ids(const struct stored_account *left,
                        const struct stored_account *right)
 {
-    return (left->user.id > right->user.id) - (left->user.id < right->user.id);
+    return compare_numbers(left->user.id, right->user.id);
 }
 
 KEY_TREE_DEFINE(role_names, stored_role, name_of_role);

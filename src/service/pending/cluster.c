@@ -1,5 +1,6 @@
 #include "service/pending/cluster.h"
 
+#include "base/extremes.h"
 #include "kv/etcd.h"
 #include "kv/store/member_table.h"
 #include "paxos/member_health.h"
@@ -106,9 +107,8 @@ static const struct member_entry *find_entry(const struct replica *replica, uint
 
 static int compare_ids(const void *left, const void *right)
 {
-    uint64_t left_id = ((const struct cluster_member *)left)->id;
-    uint64_t right_id = ((const struct cluster_member *)right)->id;
-    return (left_id > right_id) - (left_id < right_id);
+    return compare_numbers(((const struct cluster_member *)left)->id,
+                           ((const struct cluster_member *)right)->id);
 }
 
 /* A started entry whose name Config lacks is about to be dropped (Z15). */
