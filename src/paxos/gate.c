@@ -288,6 +288,7 @@ static void count_voucher(struct paxos_core *core, const struct paxos_hello_repl
     }
     core->peers[author].vouched = true;
     if (core->role == PAXOS_GATED && gate_is_vouched(core)) {
+        CHECK(core->is_start_durable); // a node votes only with START on its disk (C8)
         core->role = PAXOS_FOLLOWER;
         core_trace(core, PAXOS_TRACE_GATE_OPEN, author, core->promised, core->log.length);
     }

@@ -277,6 +277,7 @@ bool member_health_wants_entry(const struct paxos_core *core)
 uint32_t member_health_probe(struct paxos_core *core)
 {
     struct probe *probe = &core->proposer.probe;
+    CHECK(core->role == PAXOS_LEADER);
     if (!core->settings.probes) {
         return UINT32_MAX;
     }

@@ -96,6 +96,9 @@ void core_persist(struct paxos_core *core,
 {
     struct paxos_persist *persist = &core->effects->persist;
     CHECK(persist->kind == PAXOS_PERSIST_NONE);
+    // Peers would mistake new blocks for those that a rolled-back disk has lost, so nothing but a
+    // Config is written before the startup check has passed (G2).
+    CHECK(core->role >= PAXOS_FOLLOWER || kind == PAXOS_PERSIST_CONFIG);
     CHECK(first_slot + entry_count <= core->log.length + 1);
     core->last_token++;
     persist->kind = kind;

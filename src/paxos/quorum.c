@@ -24,7 +24,8 @@ bool ballot_less(struct paxos_ballot left, struct paxos_ballot right)
 
 bool ballot_equal(struct paxos_ballot left, struct paxos_ballot right)
 {
-    return paxos_ballot_compare(left, right) == 0;
+    return left.round == right.round && left.node == right.node &&
+           left.epoch == right.epoch;
 }
 
 uint32_t mask_count(uint32_t mask)
