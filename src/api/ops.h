@@ -98,7 +98,7 @@ enum op_target { // of an HTTP request
  *
  *   name     the word in the client protocol and in transactions
  *   number   identifies a write in the log, so it never changes
- *   level    the cluster level that a write or an order requires (base/level.h)
+ *   level    the cluster level that a write requires (base/level.h)
  *   state    STATE(effect, ownership, check, size): `check` and `size` name functions of
  *            kv/txn/operations.c, which find a reason to refuse it and the size of the new value
  *   http     HTTP(method, targets, selector): the selector is a query parameter, or NULL
@@ -109,7 +109,7 @@ enum op_target { // of an HTTP request
  */
 // clang-format off
 #define KEY_OPS(X) /* apply_NAME() in kv/txn/operations.c */                             \
-    X(PUT, put, 1, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                                \
+    X(PUT, put, 1, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                                 \
       CHANGES_KEY | TAKES_SESSION | TAKES_VALUE | TAKES_TTL | TAKES_OWNER |              \
       TAKES_FLAGS | TAKES_LEASE | TAKES_PREVIOUS,                                        \
       RETURNS_STATUS, STATE(EFFECT_STORES, OWNER_REPLACED, check_nothing, size_given),   \
@@ -117,13 +117,13 @@ enum op_target { // of an HTTP request
       CLI("put", "KEY VALUE", "set the value of a key", "app/color blue",                \
           "Prints created or updated. Retries never apply the write twice. Without\n"    \
           "--keep it replaces the TTL and the owner.\n"))                                \
-    X(DELETE, delete, 2, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                          \
+    X(DELETE, delete, 2, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                           \
       CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS | TAKES_PREVIOUS | TAKES_UNDOABLE,       \
       RETURNS_STATUS, STATE(EFFECT_DELETES, OWNER_REPLACED, check_nothing, size_given),  \
       HTTP("DELETE", ON_KEY, NULL), LIBRARY(KEY),                                        \
       CLI("del", "KEY", "delete a key", "app/color",                                     \
           "Also deletes the keys that it owns.\n"))                                      \
-    X(INCR, incr, 7, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                              \
+    X(INCR, incr, 7, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                               \
       CHANGES_KEY | TAKES_AMOUNT | TAKES_TTL,                                            \
       RETURNS_NUMBER, STATE(EFFECT_STORES, OWNER_KEPT, check_sum, size_of_number),       \
       HTTP("POST", ON_KEY, "incr"), LIBRARY(KEY_AMOUNT),                                 \
@@ -131,21 +131,21 @@ enum op_target { // of an HTTP request
           "Adds N (default 1, may be negative) and prints the sum. A missing key\n"      \
           "counts as 0. --ttl applies only to a new key. The exit code is 3 if the\n"    \
           "value is not a number.\n"))                                                   \
-    X(TOUCH, touch, 6, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
+    X(TOUCH, touch, 6, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                             \
       CHANGES_KEY | TAKES_TTL,                                                           \
       RETURNS_STATUS, STATE(EFFECT_RENEWS, OWNER_KEPT, check_nothing, size_given),       \
       HTTP("POST", ON_KEY, "touch"), LIBRARY(KEY),                                       \
       CLI("touch", "KEY", "renew the TTL of a key", "app/color --ttl 30s",               \
           "--ttl replaces the key's TTL. The key keeps its revision, and watchers\n"     \
           "are not notified.\n"))                                                        \
-    X(ADD, add, 5, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                                \
+    X(ADD, add, 5, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                                 \
       TAKES_KEY | TAKES_GUARD | TAKES_VALUE | TAKES_TTL | TAKES_OWNER,                   \
       RETURNS_KEY, STATE(EFFECT_CREATES, OWNER_REPLACED, check_nothing, size_given),     \
       HTTP("POST", ON_PREFIX, NULL), LIBRARY(KEY_VALUE),                                 \
       CLI("add", "PREFIX VALUE", "create a sequential key under a prefix",               \
           "jobs/ resize",                                                                \
           "Prints the new key: PREFIX, such as jobs/, and a rising 20-digit number.\n")) \
-    X(CLEAR, clear, 4, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
+    X(CLEAR, clear, 4, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                             \
       TAKES_KEY | TAKES_PREFIX | TAKES_GUARD | TAKES_END | TAKES_PREVIOUS |              \
       TAKES_SCOPE | TAKES_UNDOABLE,                                                      \
       RETURNS_NUMBER, STATE(EFFECT_CLEARS, OWNER_REPLACED, check_nothing, size_given),   \
@@ -155,104 +155,104 @@ enum op_target { // of an HTTP request
           "number. The limit is 100,000, including the keys that they own. PREFIX\n"     \
           "must have a name and end in / or :, unless --partial or --all is given.\n"))
 #define CLI_OPS(X) /* all rows with a CLI column */                                      \
-    X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                       \
+    X(GET, get, 8, LEVEL_BASE, OP_IS_READ, NEEDS_READ, READS_KEY,                        \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, NULL), LIBRARY(KEY),                   \
       CLI("get", "KEY", "print the value of a key", "app/color",                         \
           "Prints the exact bytes, without a newline. --wait blocks until the key\n"     \
           "exists.\n"))                                                                  \
     KEY_OPS(X)
 #define LOCAL_OPS(X) /* a function of the row's name in service/reports/status.c */      \
-    X(STATUS, status, 10, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,        \
+    X(STATUS, status, 10, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,         \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)         \
-    X(READY, ready, 11, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,          \
+    X(READY, ready, 11, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,           \
       RETURNS_STATUS, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
-    X(METRICS, metrics, 12, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,      \
+    X(METRICS, metrics, 12, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
-    X(MEMBERS, members, 13, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,      \
+    X(MEMBERS, members, 13, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
 #define USER_OPS(X) /* the key is a user's name; kv/auth/users.h, wire/user.h */         \
-    X(TOKEN_ADD, token_add, 20, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                  \
+    X(TOKEN_ADD, token_add, 20, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                   \
       TAKES_KEY | TAKES_VALUE | TAKES_SESSION | TAKES_SCOPE,                             \
       RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
-    X(TOKEN_RM, token_rm, 21, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                    \
+    X(TOKEN_RM, token_rm, 21, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                     \
       TAKES_KEY | TAKES_SESSION,                                                         \
       RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)       \
-    X(TOKENS, tokens, 22, LEVEL_PLAIN, OP_IS_READ, NEEDS_TOKENS, TAKES_NOTHING,          \
+    X(TOKENS, tokens, 22, LEVEL_BASE, OP_IS_READ, NEEDS_TOKENS, TAKES_NOTHING,           \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
-    X(WHOAMI, whoami, 23, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,           \
+    X(WHOAMI, whoami, 23, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,            \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
 #define ETCD_OPS(X) /* for etcd/api; README.md has their arguments and results */      \
-    X(LEASE_GRANT, lease_grant, 24, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER,                 \
+    X(LEASE_GRANT, lease_grant, 24, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER,                 \
       TAKES_AMOUNT | TAKES_LEASE,                                                        \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(LEASE_RENEW, lease_renew, 25, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER, TAKES_LEASE,    \
+    X(LEASE_RENEW, lease_renew, 25, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER, TAKES_LEASE,    \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(LEASE_REVOKE, lease_revoke, 26, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER, TAKES_LEASE,  \
+    X(LEASE_REVOKE, lease_revoke, 26, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER, TAKES_LEASE,  \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(LEASE, lease, 27, LEVEL_PLAIN, OP_IS_READ, NEEDS_USER, TAKES_LEASE | TAKES_PAGE,   \
+    X(LEASE, lease, 27, LEVEL_BASE, OP_IS_READ, NEEDS_USER, TAKES_LEASE | TAKES_PAGE,    \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    X(LEASES, leases, 28, LEVEL_PLAIN, OP_IS_READ, NEEDS_USER, TAKES_LEASE,              \
+    X(LEASES, leases, 28, LEVEL_BASE, OP_IS_READ, NEEDS_USER, TAKES_LEASE,               \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    X(COMPACT, compact, 29, LEVEL_ETCD, OP_IS_WRITE, NEEDS_ADMIN, TAKES_AMOUNT,          \
+    X(COMPACT, compact, 29, LEVEL_BASE, OP_IS_WRITE, NEEDS_ADMIN, TAKES_AMOUNT,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(ANNOUNCE, announce, 30, LEVEL_ETCD, OP_IS_WRITE, NEEDS_ADMIN,                      \
+    X(ANNOUNCE, announce, 30, LEVEL_BASE, OP_IS_WRITE, NEEDS_ADMIN,                      \
       TAKES_KEY | TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)    \
-    X(CLUSTER, cluster, 31, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,      \
+    X(CLUSTER, cluster, 31, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,       \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    X(MEMBER_ENTRY, member_entry, 37, LEVEL_MEMBER_TABLE, OP_IS_WRITE, NEEDS_ADMIN,      \
+    X(MEMBER_ENTRY, member_entry, 37, LEVEL_BASE, OP_IS_WRITE, NEEDS_ADMIN,              \
       TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                \
-    X(PROGRESS, progress, 32, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,       \
+    X(PROGRESS, progress, 32, LEVEL_BASE, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,        \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
 #define AUTH_OPS(X) /* etcd's users and roles (accounts.h); see README.md */             \
-    X(AUTH_CHANGE, auth_change, 40, LEVEL_ACCOUNTS, OP_IS_WRITE, NEEDS_ADMIN,            \
+    X(AUTH_CHANGE, auth_change, 40, LEVEL_BASE, OP_IS_WRITE, NEEDS_ADMIN,                \
       TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                \
-    X(AUTH_READ, auth_read, 41, LEVEL_PLAIN, OP_IS_READ, NEEDS_ADMIN,                    \
+    X(AUTH_READ, auth_read, 41, LEVEL_BASE, OP_IS_READ, NEEDS_ADMIN,                     \
       TAKES_KEY | TAKES_PREFIX | TAKES_AMOUNT,                                           \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    X(LOGIN, login, 42, LEVEL_PLAIN, OP_IS_READ, NEEDS_NOTHING,                          \
+    X(LOGIN, login, 42, LEVEL_BASE, OP_IS_READ, NEEDS_NOTHING,                           \
       TAKES_KEY | TAKES_VALUE,                                                           \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    X(PERMIT, permit, 43, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_AMOUNT,            \
+    X(PERMIT, permit, 43, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_AMOUNT,             \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
 #define MEMBER_OPS(X) /* the key is a member's name; service/admin/member_changes.c */   \
-    X(MEMBER_REMOVE, member_remove, 33, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,         \
+    X(MEMBER_REMOVE, member_remove, 33, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,            \
       TAKES_KEY,                                                                         \
       RETURNS_DATA, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)         \
-    X(MEMBER_PROMOTE, member_promote, 34, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,       \
+    X(MEMBER_PROMOTE, member_promote, 34, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,          \
       TAKES_KEY,                                                                         \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
-    X(MEMBER_DEMOTE, member_demote, 35, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,         \
+    X(MEMBER_DEMOTE, member_demote, 35, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,            \
       TAKES_KEY,                                                                         \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
 #define OPS(X) CLI_OPS(X) LOCAL_OPS(X)                                                   \
-    X(HEAD, head, 9, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                     \
+    X(HEAD, head, 9, LEVEL_BASE, OP_IS_READ, NEEDS_READ, READS_KEY,                      \
       RETURNS_STATUS, NO_STATE, NO_HTTP, LIBRARY(KEY), NO_CLI)                           \
-    X(LIST, list, 17, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ,                               \
+    X(LIST, list, 17, LEVEL_BASE, OP_IS_READ, NEEDS_READ,                                \
       READS_KEY | TAKES_PREFIX | TAKES_PAGE | TAKES_KEYS | TAKES_END,                    \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PREFIX, NULL), LIBRARY(KEY), NO_CLI)        \
-    X(SESSION, session, 3, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,          \
+    X(SESSION, session, 3, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,           \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(TXN, txn, 16, LEVEL_FIRST, OP_IS_WRITE, NEEDS_BRANCHES,                            \
+    X(TXN, txn, 16, LEVEL_BASE, OP_IS_WRITE, NEEDS_BRANCHES,                             \
       TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT | TAKES_REVISION | TAKES_UNDOABLE,       \
       RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)      \
-    X(LEADER, leader, 14, LEVEL_PLAIN, OP_IS_ORDER, NEEDS_ADMIN, TAKES_KEY,              \
+    X(LEADER, leader, 14, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN, TAKES_KEY,               \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
-    X(SNAPSHOT, snapshot, 15, LEVEL_PLAIN, OP_IS_FILE, NEEDS_ADMIN,                      \
+    X(SNAPSHOT, snapshot, 15, LEVEL_BASE, OP_IS_FILE, NEEDS_ADMIN,                       \
       TAKES_REVISION | TAKES_PART,                                                       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
-    X(WATCH, watch, 19, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_READ,                            \
+    X(WATCH, watch, 19, LEVEL_BASE, OP_IS_WATCH, NEEDS_READ,                             \
       TAKES_KEY | TAKES_PREFIX | TAKES_KEYS | TAKES_SINCE | TAKES_END | TAKES_PREVIOUS,  \
       RETURNS_STATUS, NO_STATE,                                                          \
       HTTP("GET", ON_KEY | ON_PREFIX, "watch"), LIBRARY(KEY), NO_CLI)                    \
-    X(CANCEL, cancel, 18, LEVEL_PLAIN, OP_IS_END, NEEDS_NOTHING, TAKES_NOTHING,          \
+    X(CANCEL, cancel, 18, LEVEL_BASE, OP_IS_END, NEEDS_NOTHING, TAKES_NOTHING,           \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(ENDPOINTS, endpoints, 36, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,     \
+    X(ENDPOINTS, endpoints, 36, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,      \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    X(CALLERS, callers, 38, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_NOTHING,        \
+    X(CALLERS, callers, 38, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_NOTHING,         \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
-    X(BRAKE, brake, 39, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,              \
+    X(BRAKE, brake, 39, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,               \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
-    X(UNDO, undo, 45, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ,                               \
+    X(UNDO, undo, 45, LEVEL_BASE, OP_IS_READ, NEEDS_READ,                                \
       TAKES_KEY | TAKES_PREFIX | TAKES_END | TAKES_SCOPE | TAKES_AFTER |                 \
       TAKES_NAMED_REVISION | TAKES_UNDO,                                                 \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \

@@ -1,6 +1,7 @@
 #include "api/txn.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/level.h"
 
 bool txn_takes_lock(const struct branches *branches)
@@ -29,19 +30,10 @@ bool txn_only_reads(const struct branches *branches)
 
 uint32_t txn_operation_level(const struct operation *operation)
 {
-    const struct op_row *row = op_row_of(operation->number);
-    bool is_newer =
-        row->kind == OP_IS_READ || operation->end.bytes > 0 || operation->lease != 0 ||
-        (operation->flags & ~(uint64_t)(OPERATION_KEEPS | OPERATION_PREV)) != 0 ||
-        operation->value.bytes > LIMIT_VALUE_DEFAULT_BYTES;
-    uint32_t level = is_newer ? LEVEL_RANGES : LEVEL_FIRST;
-    if (operation_longest_key(operation) > LIMIT_SHORT_KEY_BYTES) {
-        level = LEVEL_LONG_KEYS;
-    }
-    if (operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0) {
-        level = LEVEL_UNDO;
-    }
-    return row->level > level ? row->level : level;
+    bool restores =
+        operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0;
+    return (uint32_t)larger(op_row_of(operation->number)->level,
+                            restores ? LEVEL_UNDO : LEVEL_BASE);
 }
 
 bool condition_has_long_key(const struct condition *condition)
@@ -50,23 +42,9 @@ bool condition_has_long_key(const struct condition *condition)
            condition->end.bytes > LIMIT_SHORT_KEY_BYTES;
 }
 
-uint32_t txn_condition_level(const struct condition *condition)
-{
-    if (condition_has_long_key(condition)) {
-        return LEVEL_LONG_KEYS;
-    }
-    bool is_newer = condition->what > CONDITION_OWNER || condition->end.bytes > 0 ||
-                    condition->text.bytes > LIMIT_VALUE_DEFAULT_BYTES;
-    return is_newer ? LEVEL_RANGES : LEVEL_FIRST;
-}
-
 uint32_t txn_level(const struct branches *branches)
 {
-    uint32_t highest = branches->guards != NULL ? LEVEL_GUARDS : LEVEL_FIRST;
-    for (uint32_t i = 0; i < branches->total.condition_count; i++) {
-        uint32_t level = txn_condition_level(&branches->conditions[i]);
-        highest = level > highest ? level : highest;
-    }
+    uint32_t highest = LEVEL_BASE;
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {
         uint32_t level = txn_operation_level(&branches->operations[i]);
         highest = level > highest ? level : highest;

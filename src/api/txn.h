@@ -103,9 +103,8 @@ bool txn_only_reads(const struct branches *branches);
 /* True if its key or its end exceeds LIMIT_SHORT_KEY_BYTES. */
 bool condition_has_long_key(const struct condition *condition);
 
-/* The cluster level that a step or a condition requires in the log: LEVEL_FIRST or higher. */
+/* The cluster level that an operation requires in the log: LEVEL_BASE or higher. */
 uint32_t txn_operation_level(const struct operation *operation);
-uint32_t txn_condition_level(const struct condition *condition);
 /* The highest of these levels in a decoded transaction. */
 uint32_t txn_level(const struct branches *branches);
 

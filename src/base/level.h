@@ -3,7 +3,7 @@
  *
  * Every change to the effect of a logged command gets a constant here, which the state machine
  * compares with kv_level(). Old entries therefore replay unchanged. A release adds at most one
- * level, and its version says nothing about it: level.c has the first release of each level.
+ * level, and its version says nothing about it.
  *
  * Thread: any.
  */
@@ -15,12 +15,24 @@
 #define RELEASE_VERSION "0.11.0"
 
 enum {
-    LEVEL_PLAIN = 0, // put, delete and sessions: everything that release ab99a58 reads
-    LEVEL_FIRST = 1, // commands encoded as transaction branches: release d24b885
-    LEVEL_OWN = 7,   // the highest level that this release supports
+    LEVEL_BASE = 6, // every member supports it, and no new command is logged below it
+    LEVEL_OWN = 7,  // the highest level that this release supports
 };
 
+// These features wait until every member supports their level.
 enum {
+    // A put that brings back a deleted key with the rest of its TTL, and a delete with no_cascade.
+    LEVEL_UNDO = 7,
+    // The operation erase, which removes a key's old values from every node's history.
+    LEVEL_ERASE = 7,
+};
+
+// These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.
+enum {
+    // A state begins here. It has put, delete and sessions, and saves no tombstones.
+    LEVEL_PLAIN = 0,
+    // Commands are encoded as transaction branches. No slot raises the level to this one.
+    LEVEL_FIRST = 1,
     // Owned keys count as deleted keys; an owner's limit applies to the whole request.
     LEVEL_QUOTA = 2,
     // libconsens's idempotency keys are stored separately, one response per call slot (X6).
@@ -33,8 +45,7 @@ enum {
     LEVEL_SHORT_NUMBERS = 2,
     // token_add, token_rm, and commands that name their user (U4).
     LEVEL_USERS = 3,
-    // Reads and key ranges in transactions, their newer flags and conditions, and commands that
-    // exceed the sizes of earlier releases.
+    // The deletions of a transaction may overlap, and its results may have LIMIT_RESULTS_BYTES.
     LEVEL_RANGES = 4,
     // The state of etcd's API: numbered leases, the compaction mark, and the nodes' URLs.
     LEVEL_ETCD = 4,
@@ -46,10 +57,6 @@ enum {
     LEVEL_TROUBLES = 6,
     // Likewise, it reads the results of its renewals (T6).
     LEVEL_RENEWED = 6,
-    // Keys above LIMIT_SHORT_KEY_BYTES, and transactions above LIMIT_CASES_SHORT_BYTES.
-    LEVEL_LONG_KEYS = 6,
-    // Transactions whose branches have guards (J6).
-    LEVEL_GUARDS = 6,
     // A lease of etcd's API may have any number of keys.
     LEVEL_LARGE_LEASES = 6,
     // A state that came from etcd, or was restored with a chosen jump (C10).
@@ -62,10 +69,6 @@ enum {
     LEVEL_REPLACED_USERS = 6,
     // An announcement has inner addresses, and may lack the URL of etcd's API (N3).
     LEVEL_INNER_ADDRESSES = 6,
-    // A put that brings back a deleted key with the rest of its TTL, and a delete with no_cascade.
-    LEVEL_UNDO = 7,
-    // The operation erase, which removes a key's old values from every node's history.
-    LEVEL_ERASE = 7,
 };
 
 /*

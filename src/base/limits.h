@@ -10,25 +10,21 @@
 enum {
     /* ---- commands, slots, messages between nodes ---- */
     LIMIT_KEY_BYTES = 8192, // the maximum of limits/key
-    // A longer key is a long key. It needs a higher limits/key, LEVEL_LONG_KEYS, and a client
-    // that asks for long keys.
+    // A longer key is a long key. It needs a higher limits/key, and a client that asks for it.
     LIMIT_SHORT_KEY_BYTES = 1024,
     LIMIT_VALUE_BYTES =
         1536 * 1024, // the maximum of limits/value: etcd's largest request
-    // The default of limits/value, and the maximum below LEVEL_RANGES.
+    // The default of limits/value.
     LIMIT_VALUE_DEFAULT_BYTES = 1024 * 1024,
-    // Conditions and operations of one request below LEVEL_LONG_KEYS: the largest value, and 32
-    // bytes for each of LIMIT_CASE_PARTS operations, whose log form is longer than etcd's.
-    LIMIT_CASES_SHORT_BYTES = LIMIT_VALUE_BYTES + 32 * 1024,
-    // From that level on, also the keys that a PUT can name: its own twice, an owner and a fence.
-    LIMIT_CASES_BYTES = LIMIT_CASES_SHORT_BYTES + 4 * LIMIT_KEY_BYTES,
-    // The same below LEVEL_RANGES: the largest value plus the keys a PUT can name.
-    LIMIT_CASES_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 6 * LIMIT_SHORT_KEY_BYTES,
+    // Conditions and operations of one request: the largest value; 32 bytes for each of
+    // LIMIT_CASE_PARTS operations, whose log form is longer than etcd's; and the keys that a PUT
+    // can name: its own twice, an owner and a fence.
+    LIMIT_CASES_BYTES = LIMIT_VALUE_BYTES + 32 * 1024 + 4 * LIMIT_KEY_BYTES,
     // 256 bytes for the other fields of a command and for its origin.
     LIMIT_COMMAND_BYTES = LIMIT_CASES_BYTES + 256,
     // The payload of one slot, a batch of commands. The largest command fits.
     LIMIT_ENTRY_BYTES = LIMIT_COMMAND_BYTES + 64,
-    // Earlier releases reject larger batches. Only commands they cannot read exceed this.
+    // Of a batch with several commands. A larger command gets a batch of its own (J4).
     LIMIT_BATCH_BYTES = LIMIT_VALUE_DEFAULT_BYTES + LIMIT_SHORT_KEY_BYTES + 256 + 64,
     LIMIT_LIST_KEYS = 10000,        // per page; 1,000 if the client sets no limit
     LIMIT_LIST_BYTES = 1024 * 1024, // per page, approximately
@@ -39,7 +35,7 @@ enum {
     // The same with guards (api/txn.h). etcd's default allows 64 nested txns of 64 operations.
     LIMIT_GUARDED_PARTS = 4096,
     LIMIT_GUARDED_CASES = 2 * LIMIT_GUARDED_PARTS, // each has a condition or an operation
-    // The prev values and added names of one request; the second: below LEVEL_RANGES.
+    // The prev values and added names of one request; the second: in logs below LEVEL_RANGES.
     LIMIT_RESULTS_BYTES = LIMIT_VALUE_BYTES + 512,
     LIMIT_RESULTS_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 512,
     // Keys that the reads and range conditions of one request visit: bounds its time.

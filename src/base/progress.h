@@ -1,5 +1,5 @@
 /*
- * progress.h - startup progress, log size and cluster level of a node. The log's owner writes them;
+ * progress.h - startup progress and log size of a node. The log's owner writes them;
  * the HTTP server, which listens from the beginning, reports them. The expiry of the HTTP server's
  * certificates and the sums over all gRPC threads pass the other way.
  *
@@ -27,7 +27,6 @@ struct progress {
     atomic_bool is_cut_off; // from the leader, by a link (H4) or its disk (H8)
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
-    _Atomic uint32_t level;     // base/level.h
     atomic_bool has_accounts;   // `auth enable` is in force; it may lag by a turn
     _Atomic uint64_t revision;  // of the applied state; likewise
     // As in wire/endpoints.h. The second is set before any thread starts.

@@ -118,6 +118,7 @@ announce(struct kv *kv, const struct operation *operation, struct response *out_
         return;
     }
     urls_set(&kv->urls, operation->key, operation->value);
+    // Only in old logs is the whole value the URL.
     struct cs_view url = kv->level >= LEVEL_INNER_ADDRESSES
                              ? announcement_unpack(operation->value).etcd
                              : operation->value;

@@ -221,6 +221,7 @@ static enum cs_status remove_user(struct kv *kv, struct cs_view name)
     return CS_DELETED;
 }
 
+/* A command implies its level. That only matters in old logs: new ones begin with a level (K3). */
 static void apply(struct kv *kv,
                   const struct command *command,
                   uint64_t time_ms,

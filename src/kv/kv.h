@@ -168,7 +168,7 @@ bool kv_has_ended_lock(const struct kv *kv,
 /* The cluster level (K3). It starts at LEVEL_PLAIN and never decreases. */
 uint32_t kv_level(const struct kv *kv);
 void kv_raise_level(struct kv *kv, uint32_t level);
-/* The level that the log must have reached before it may hold this write. */
+/* The level that the log must have reached before it may hold this write; at least LEVEL_BASE. */
 uint32_t kv_level_needed(const struct kv *kv, const struct command *command);
 
 enum { KV_PREFETCH_KEYS = 32 };

@@ -126,64 +126,61 @@ static void propose_queue(struct replica *replica)
     }
 }
 
-/* ---- the cluster level, which rises only when every member supports the new one (K3) ---- */
+/* ---- the cluster level (K3) ---- */
 
-/* The lowest level that a member allows. An unheard member counts as LEVEL_PLAIN. */
+/* The highest level that all members support. One that is unheard supports LEVEL_BASE. */
 static uint32_t find_common_level(const struct replica *replica)
 {
     uint32_t common = UINT32_MAX;
     for (uint32_t seat = 0; replica->view.members >> seat != 0; seat++) {
         if (mask_has(replica->view.members, seat)) {
-            uint32_t level = paxos_member_of(replica->core, seat).level_max;
+            uint32_t level = paxos_member_of(replica->core, seat).level;
             common = level < common ? level : common;
         }
     }
-    return common;
+    return common > LEVEL_BASE ? common : LEVEL_BASE;
 }
 
-static uint32_t find_next_level(const struct replica *replica)
+/* True while an increase is in flight. One of an earlier ballot may have been replaced. */
+static bool is_raising_level(const struct replica *replica)
 {
+    return ballot_is(replica->levels.ballot, replica->view.promised) &&
+           replica->applied < replica->levels.proposed_slot;
+}
+
+/* On a leader: proposes an increase if the state is below the common level. */
+static void maybe_raise_level(struct replica *replica)
+{
+    const struct paxos_view *view = &replica->view;
+    if (!view->can_propose || is_raising_level(replica) ||
+        replica->applied < view->decided) {
+        return;
+    }
     uint32_t level = find_common_level(replica);
-    uint32_t level_max = replica->settings.level_max;
-    if (level_max > 0 && level > level_max) {
-        level = level_max;
+    if (level > kv_level(replica->kv)) {
+        replica->levels.ballot = view->promised;
+        replica->levels.proposed_slot = effects_propose_level(replica, level);
     }
-    return level;
 }
 
-/* Release d24b885 cannot read an increase in the log, so LEVEL_FIRST applies once all report it. */
-static void reach_first_level(struct replica *replica)
+bool replica_awaits_level(const struct replica *replica)
 {
-    if (kv_level(replica->kv) < LEVEL_FIRST &&
-        find_common_level(replica) >= LEVEL_FIRST) {
-        kv_raise_level(replica->kv, LEVEL_FIRST);
+    uint32_t leader = replica->view.leader_seat;
+    if (kv_level(replica->kv) >= LEVEL_BASE) {
+        return false;
     }
+    if (replica_is_candidate(replica)) {
+        return !is_raising_level(replica);
+    }
+    // A leader of release 0.10.0 would log a forwarded command at any level.
+    return leader == NO_SEAT ||
+           paxos_member_of(replica->core, leader).level <= LEVEL_BASE;
 }
 
 bool replica_supports(const struct replica *replica, const struct command *command)
 {
-    uint32_t level = kv_level(replica->kv);
-    // A node that has just joined knows its members before it has applied the level.
-    if (replica->view.knows_members && level < LEVEL_MEMBERS) {
-        level = LEVEL_MEMBERS;
-    }
+    uint64_t level = larger(kv_level(replica->kv), LEVEL_BASE);
     return level >= LEVEL_OWN || level >= kv_level_needed(replica->kv, command);
-}
-
-/* On a leader: proposes an increase if every member supports a higher level. */
-static void maybe_raise_level(struct replica *replica)
-{
-    const struct paxos_view *view = &replica->view;
-    cs_slot proposed = replica->levels.proposed_slot;
-    bool is_in_flight = replica->applied < proposed && proposed <= view->length;
-    if (!view->can_propose || is_in_flight || replica->applied < view->decided) {
-        return;
-    }
-    uint32_t level = find_next_level(replica);
-    if (level <= LEVEL_FIRST || level <= kv_level(replica->kv)) {
-        return;
-    }
-    replica->levels.proposed_slot = effects_propose_level(replica, level);
 }
 
 /* ---- end of a turn ---- */
@@ -278,7 +275,6 @@ static void ask_for_slot(struct replica *replica)
 
 void replica_flush_writes(struct replica *replica)
 {
-    reach_first_level(replica);
     forward_refuse_orphans(replica);
     forward_check_link(replica);
     enum cs_status refusal = liveness_link_refusal(replica, QUORUM_PATIENCE_MS);
@@ -299,10 +295,14 @@ void replica_flush_writes(struct replica *replica)
     if (replica_is_candidate(replica)) {
         renewals_note_queued(replica);
         maybe_raise_level(replica);
-        propose_queue(replica);
+        if (!replica_awaits_level(replica)) {
+            propose_queue(replica);
+        }
         renewals_note_left(replica);
     } else {
         replica->inflight.slot_seats = 0;
-        forward_queue(replica);
+        if (!replica_awaits_level(replica)) {
+            forward_queue(replica);
+        }
     }
 }

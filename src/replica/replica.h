@@ -225,7 +225,9 @@ void replica_note_decided(struct replica *replica);
 
 /* ---- writes ---- */
 
-/* False if a member may be unable to apply this write (K3). */
+/* True while submitted writes stay queued, because the log may still be below LEVEL_BASE (K3). */
+bool replica_awaits_level(const struct replica *replica);
+/* False if the write needs a level above LEVEL_BASE that the state has not reached (K3). */
 bool replica_supports(const struct replica *replica, const struct command *command);
 /* True if the state is so near its limit that it refuses writes, although small ones may fit. */
 bool replica_lacks_room(const struct replica *replica);

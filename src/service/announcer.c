@@ -20,11 +20,10 @@ bool announcer_has_url(const struct announcer *announcer)
 static struct cs_view pack(const struct announcer *announcer, uint8_t out[URL_BYTES_MAX])
 {
     const struct service_settings *settings = announcer->settings;
-    struct announcement own = {.etcd = view_of_text(settings->etcd_url)};
-    if (kv_level(replica_state(announcer->replica)) >= LEVEL_INNER_ADDRESSES) {
-        own.inner_etcd = view_of_text(settings->inner_etcd_url);
-        own.inner_client = view_of_text(settings->inner_client);
-    }
+    const struct announcement own = {.etcd = view_of_text(settings->etcd_url),
+                                     .inner_etcd = view_of_text(settings->inner_etcd_url),
+                                     .inner_client =
+                                         view_of_text(settings->inner_client)};
     return view_of(out, announcement_pack(&own, out, URL_BYTES_MAX));
 }
 
@@ -34,7 +33,6 @@ static bool wants_to_announce(const struct announcer *announcer)
     const struct replica *replica = announcer->replica;
     uint8_t value[URL_BYTES_MAX];
     return view_compare(find_stored(announcer), pack(announcer, value)) != 0 &&
-           kv_level(replica_state(replica)) >= LEVEL_ETCD &&
            unavailability_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER |
                                             OBSTACLE_NO_STATE | OBSTACLE_RECEIVING |
                                             OBSTACLE_NO_LEADER) == 0;

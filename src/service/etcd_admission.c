@@ -1,13 +1,6 @@
 #include "service/etcd_admission.h"
 
-#include "paxos/member.h"
-#include "service/members/member_set.h"
 #include "service/members/unavailability.h"
-
-static const char OLD_RELEASE[] =
-    "etcd's API needs cluster level 4, which begins once all nodes have run release "
-    "0.4.0 or later at the same time. Nothing was applied; upgrade or start the other "
-    "nodes";
 
 /* ---- the member list (N3) ---- */
 
@@ -114,38 +107,6 @@ static bool must_wait(const struct etcd_admission *admission,
            kind != OP_IS_WATCH && request->consistency != REQUEST_LOCAL;
 }
 
-static bool has_old_member(const struct replica *replica)
-{
-    MEMBER_SET_FOREACH(seat, replica_view(replica)->members)
-    {
-        struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-        if (member.is_known && member.level < LEVEL_ETCD) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A node that joins or catches up has not yet applied the slots that raised the level. */
-static bool is_level_too_low(const struct replica *replica)
-{
-    return kv_level(replica_state(replica)) < LEVEL_ETCD &&
-           replica_lag_ms(replica) <= ANNOUNCER_RETRY_MS;
-}
-
-/* CS_OK while waiting makes sense. A new cluster raises its level only after it has formed. */
-static enum cs_status find_refusal(const struct etcd_admission *admission)
-{
-    const struct replica *replica = admission->replica;
-    if (replica_is_stopping(replica)) {
-        return CS_STOPPING;
-    }
-    if (is_level_too_low(replica) && has_old_member(replica)) {
-        return CS_OLD_RELEASE;
-    }
-    return CS_OK;
-}
-
 /* CS_OK unless the request is refused now for want of a leader. A start alone is no reason (N5). */
 static enum cs_status status_without_leader(const struct etcd_admission *admission,
                                             const struct request *request)
@@ -165,10 +126,7 @@ static enum cs_status status_at_deadline(const struct etcd_admission *admission)
     if (!etcd_admission_is_current(admission)) {
         return CS_STARTING;
     }
-    if (obstacles != 0) {
-        return unavailability_status(obstacles);
-    }
-    return is_level_too_low(replica) ? CS_OLD_RELEASE : CS_TIMED_OUT;
+    return obstacles != 0 ? unavailability_status(obstacles) : CS_TIMED_OUT;
 }
 
 void etcd_admission_refuse(struct etcd_admission *admission,
@@ -182,9 +140,8 @@ void etcd_admission_refuse(struct etcd_admission *admission,
         "node";
     struct responder *responder = admission->responder;
     const struct requester from = requester_of(admission->settings, client, request);
-    if (status == CS_OLD_RELEASE || status == CS_TIMED_OUT) {
-        responder_refuse_text(responder, &from, status,
-                              status == CS_OLD_RELEASE ? OLD_RELEASE : LATE);
+    if (status == CS_TIMED_OUT) {
+        responder_refuse_text(responder, &from, status, LATE);
     } else {
         responder_refuse(responder, &from, status);
     }
@@ -207,9 +164,8 @@ bool etcd_admission_check(struct etcd_admission *admission,
     if (!must_wait(admission, request) && !has_ready(admission)) {
         return true;
     }
-    enum cs_status refusal = find_refusal(admission);
-    if (refusal != CS_OK) {
-        etcd_admission_refuse(admission, client, request, refusal);
+    if (replica_is_stopping(admission->replica)) {
+        etcd_admission_refuse(admission, client, request, CS_STOPPING);
     } else if (postponed_add(admission->postponed, POSTPONED_FOR_ETCD, client, request) ==
                NULL) {
         etcd_admission_refuse(admission, client, request, CS_TIMED_OUT);
@@ -221,8 +177,8 @@ bool etcd_admission_judge(const struct etcd_admission *admission,
                           const struct postponed_request *copy,
                           enum cs_status *out_status)
 {
-    *out_status = find_refusal(admission);
-    if (*out_status != CS_OK) {
+    if (replica_is_stopping(admission->replica)) {
+        *out_status = CS_STOPPING;
         return true;
     }
     *out_status = status_without_leader(admission, &copy->request);

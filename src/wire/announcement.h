@@ -1,8 +1,8 @@
 /*
  * announcement.h - the value of `announce`: the addresses of a node that its card does not hold.
  *
- *   below LEVEL_INNER_ADDRESSES, and without inner addresses    ETCD
- *   otherwise, separated by single spaces                       ETCD INNER_ETCD INNER_CLIENT
+ *   without inner addresses                  ETCD
+ *   otherwise, separated by single spaces    ETCD INNER_ETCD INNER_CLIENT
  *
  * Each text may be empty. A port has an inner address only if it advertises another one. Any bytes
  * are valid, and further texts are ignored.

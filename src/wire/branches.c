@@ -2,7 +2,7 @@
  * branches.c - the log form of a transaction.
  *
  *   branches   9x branch...                      1 to LIMIT_CASES
- *            | 9x guarded...                     1 to LIMIT_GUARDED_CASES; needs LEVEL_GUARDS
+ *            | 9x guarded...                     1 to LIMIT_GUARDED_CASES
  *   branch     92 [condition...] [operation...]  in all at most LIMIT_CASE_PARTS of each
  *   guarded    93 guard [condition...] [operation...]   LIMIT_GUARDED_PARTS; no add, no touch
  *   guard      0: none; 2N: the earlier branch N failed; 2N + 1: it held
@@ -14,8 +14,7 @@
  *              Only a put has ttl_left_ms, and only if it is not 0
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
  *
- * An end, extras, a read, and a flag or a condition that release 0.3.0 lacks need LEVEL_RANGES.
- * A long key needs LEVEL_LONG_KEYS. ttl_left_ms and the flag no_cascade need LEVEL_UNDO.
+ * ttl_left_ms and the flag no_cascade need LEVEL_UNDO.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.
@@ -384,12 +383,6 @@ bool branches_unpack(struct cs_view bytes,
         .operations = storage->operations,
         .total = {unpacking.condition_count, unpacking.operation_count}};
     out_branches->level = unpacking.is_unknown ? LEVEL_OWN + 1 : txn_level(out_branches);
-    if (bytes.bytes > LIMIT_CASES_OLD_BYTES && out_branches->level < LEVEL_RANGES) {
-        out_branches->level = LEVEL_RANGES;
-    }
-    if (bytes.bytes > LIMIT_CASES_SHORT_BYTES && out_branches->level < LEVEL_LONG_KEYS) {
-        out_branches->level = LEVEL_LONG_KEYS;
-    }
     *out_reason =
         unpacking.reason == NULL
             ? "there are too many conditions or operations, or a value is too large"

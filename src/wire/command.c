@@ -14,7 +14,7 @@
  *   batch    dd count(4, big endian) element...               the payload of a slot
  *   level    an integer from 2 on                             the payload that raises the level
  *
- * Release ab99a58 reads only the plain form, so it is used whenever it can express the write.
+ * The plain form is the shortest, so it is used whenever it can express the write.
  * token_add, token_rm and erase have it, too: they cannot be steps of a transaction.
  *
  * The head of a batch has a fixed width, as it is written after the elements. A batch is valid
@@ -66,10 +66,10 @@ bool command_is_plain(const struct command *command)
     bool has_options =
         (operation->ttl_ms | operation->owner.bytes | operation->flags |
          operation->lease | command->fence.bytes | command->once.bytes) != 0;
-    return (!has_options && op_is_write(operation->number) &&
-            op_row_of(operation->number)->level == LEVEL_PLAIN) ||
-           op_changes_users(operation->number) || op_changes_etcd(operation->number) ||
-           operation->number == OP_ERASE;
+    bool is_simple = operation->number == OP_PUT || operation->number == OP_DELETE ||
+                     operation->number == OP_SESSION;
+    return (is_simple && !has_options) || op_changes_users(operation->number) ||
+           op_changes_etcd(operation->number) || operation->number == OP_ERASE;
 }
 
 static uint8_t *store_session(uint8_t *to, const struct command *command)

@@ -27,6 +27,6 @@ void response_refuse_long_key(struct response *response, size_t key_bytes)
     response->actual = key_bytes;
     response->detail = view_of_text(
         "the result has a key of more than 1024 bytes, which this request has not asked "
-        "for: use the option long_keys, or consens_request_set_long_keys() of libconsens "
-        "0.6.0");
+        "for: use the option long_keys, or consens_request_set_long_keys() of "
+        "libconsens");
 }

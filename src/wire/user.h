@@ -6,7 +6,7 @@
  *            key             32 bytes: its CURVE public key; without it the token is HTTPS-only
  *            read, write     arrays of prefixes, bin or str
  *            monitor, admin  booleans
- *            replace         boolean; the field needs LEVEL_REPLACED_USERS, and is never stored
+ *            replace         boolean; it is never stored
  *   JSON   the same without hash and key, and with the boolean https_only and the string token. A
  *          prefix that is not UTF-8 is {"base64": "..."}.
  *
@@ -32,7 +32,7 @@ bool user_unpack(struct cs_view name,
                  struct cs_view value,
                  struct user *out_user,
                  struct error *out_error);
-/* The cluster level that a token_add with this value needs. */
+/* The cluster level that a logged token_add with this value implies. Only old logs are below it. */
 uint32_t user_level(struct cs_view value);
 
 /*

@@ -82,7 +82,7 @@ static void check_txn(struct cs_view sent)
         CHECK(strstr(log_reason, "may count") != NULL);
         return;
     }
-    CHECK(branches.level == level || packed.bytes > LIMIT_CASES_OLD_BYTES);
+    CHECK(branches.level == level);
     again.bytes = 0;
     branches_pack(&again, &branches);
     check_same(view_of_buffer(&again), view_of_buffer(&packed));

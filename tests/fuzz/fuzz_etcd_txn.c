@@ -3,14 +3,13 @@
  *
  *   - A refusal has a reason. An accepted message packs to bytes that are stable.
  *   - The native form of an accepted txn is valid, and no branch of it puts a key twice.
- *   - Whichever compares hold, each native form selects the operations that a walk of the nested
+ *   - Whichever compares hold, the native form selects the operations that a walk of the nested
  *     txn finds, and the response has that walk's shape.
  *
  *   input  16 bits that say which compares hold, by the first byte of their keys; the message
  */
 #include "fuzz/input.h"
 
-#include "base/level.h"
 #include "etcd/api/plan.h"
 #include "wire/branches.h"
 
@@ -78,12 +77,6 @@ check_path(struct walk *walk, const Pb__TxnRequest *txn, const Pb__TxnResponse *
 
 // NOLINTEND(misc-no-recursion)
 
-static struct guard guard_of(const struct branches *branches, uint32_t index)
-{
-    return branches->guards != NULL ? branches->guards[index]
-                                    : (struct guard){(uint16_t)index, false};
-}
-
 /* Appends the operations that run. Returns the response's `branch`. */
 static struct cs_view select_operations(struct walk *walk,
                                         const struct branches *branches,
@@ -97,7 +90,7 @@ static struct cs_view select_operations(struct walk *walk,
     outcomes[0] = DECISION_FAILS;
     for (uint32_t i = 0; i < branches->count; i++) {
         const struct branch_size size = branches->sizes[i];
-        const struct guard guard = guard_of(branches, i);
+        const struct guard guard = branches->guards[i];
         bool is_tested =
             outcomes[guard.branch] == (guard.holds ? DECISION_HOLDS : DECISION_FAILS);
         bool is_taken = is_tested;
@@ -112,12 +105,8 @@ static struct cs_view select_operations(struct walk *walk,
         for (uint32_t k = 0; is_taken && k < size.operation_count; k++) {
             selected[walk->operation_count++] = operation[k];
         }
-        if (is_taken && branches->guards == NULL) {
-            return txn_branch_name(i + 1);
-        }
         operation += size.operation_count;
     }
-    CHECK(branches->guards != NULL);
     return view_of(decisions, decision_count);
 }
 
@@ -153,34 +142,29 @@ static void check_packing(const ProtobufCMessage *message, struct arena *arena)
     buffer_fini(&second);
 }
 
-static void check_plan(const Pb__TxnRequest *txn,
-                       uint32_t level,
-                       struct arena *arena,
-                       uint64_t truths,
-                       size_t bytes)
+static void
+check_plan(const Pb__TxnRequest *txn, struct arena *arena, uint64_t truths, size_t bytes)
 {
     static struct branches_storage storage;
     struct branches branches;
-    const enum deferred_scope scope = level == LEVEL_GUARDS && truths % 3 == 0
-                                          ? DEFERRED_ALL_POSSIBLE
-                                          : DEFERRED_NAMED_REVISIONS;
+    const enum deferred_scope scope =
+        truths % 3 == 0 ? DEFERRED_ALL_POSSIBLE : DEFERRED_NAMED_REVISIONS;
     struct txn_plan plan;
     struct cs_buffer packed = {0};
     const char *reason = NULL;
-    struct failure failure =
-        plan_make(txn, (struct plan_terms){level, scope, .has_account = false}, arena,
-                  &plan, &packed);
+    struct failure failure = plan_make(
+        txn, (struct plan_terms){scope, .has_account = false}, arena, &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
         CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));
-        CHECK(plan.path_count == (branches.guards != NULL ? 0 : branches.count));
+        CHECK(branches.guards != NULL);
         if (bytes <= LIMIT_KEY_BYTES) { // otherwise a key may have been shortened
             check_branches(txn, &plan, &branches, truths);
         }
         packed.bytes = 0; // the form for an account has further parts, which never run
         CHECK(bytes > LIMIT_KEY_BYTES ||
-              (plan_make(txn, (struct plan_terms){level, scope, .has_account = true},
-                         arena, &plan, &packed)
+              (plan_make(txn, (struct plan_terms){scope, .has_account = true}, arena,
+                         &plan, &packed)
                        .code == ETCD_OK &&
                branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason)));
     }
@@ -198,8 +182,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     CHECK((message == NULL) == (error.text[0] != '\0'));
     if (message != NULL) {
         check_packing(message, &arena);
-        check_plan((const Pb__TxnRequest *)message, LEVEL_ETCD, &arena, truths, bytes);
-        check_plan((const Pb__TxnRequest *)message, LEVEL_GUARDS, &arena, truths, bytes);
+        check_plan((const Pb__TxnRequest *)message, &arena, truths, bytes);
     }
     arena_fini(&arena);
     return 0;

@@ -9,7 +9,6 @@
  */
 #include "fuzz/input.h"
 
-#include "base/level.h"
 #include "node/starting/join.h"
 
 static const struct card OWN = {.name = "n4", .peer = "tcp://10.0.0.4:4000"};
@@ -74,7 +73,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         check_reason(&error);
         return 0;
     }
-    CHECK(listing.level >= LEVEL_MEMBERS);
     check_seat(&listed, &listing.book);
     return 0;
 }

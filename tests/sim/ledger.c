@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "base/level.h"
 #include "wal/record.h"
 
 struct logged_entry {
@@ -23,6 +24,7 @@ void ledger_reset(struct ledger *ledger)
     ledger->entries.bytes = ledger->newest.bytes = ledger->payloads.bytes = 0;
     ledger->states.bytes = ledger->writes.bytes = ledger->texts.bytes = 0;
     ledger->applied = 0;
+    ledger->level = LEVEL_PLAIN;
     buffer_append(&ledger->states, &empty, sizeof empty);
 }
 
@@ -104,7 +106,11 @@ static void apply(struct ledger *ledger, const struct logged_entry *logged)
     }
     struct cs_view payload =
         view_of(ledger->payloads.data + logged->payload_at, entry->payload_bytes);
-    if (level_unpack(payload, &level) || !batch_open(payload, &reader, &count)) {
+    if (level_unpack(payload, &level)) {
+        ledger->level = level > ledger->level ? level : ledger->level;
+        return;
+    }
+    if (!batch_open(payload, &reader, &count)) {
         return;
     }
     for (; count > 0 && batch_take(&reader, &origin, &command); count--) {
@@ -129,6 +135,10 @@ void ledger_advance(struct world *world)
             find_entry(ledger, slot, shadow_chain(chosen, slot));
         CHECK(logged != NULL);
         apply(ledger, logged);
+        if (ledger->writes.bytes > 0 && ledger->level < LEVEL_BASE) {
+            report_fail(world, "K3", NULL, slot, NO_BALLOT,
+                        "a command precedes the cluster level");
+        }
     }
 }
 

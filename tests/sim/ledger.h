@@ -29,6 +29,7 @@ struct ledger {
     struct cs_buffer writes;   // struct ledger_write
     struct cs_buffer texts;    // the writes' results
     cs_slot applied;
+    uint32_t level; // of the cluster, after that slot
 };
 
 void ledger_reset(struct ledger *ledger);

@@ -310,7 +310,7 @@ static void independent_nested_txns_are_not_counted_as_paths(void **state)
                  "r4 succeeded *");
 }
 
-static void each_list_of_a_txn_may_be_full_at_any_level_that_the_node_knows(void **state)
+static void each_list_of_a_txn_may_be_full(void **state)
 {
     (void)state;
     static char text[LIMIT_ETCD_REQUEST_BYTES];
@@ -318,7 +318,6 @@ static void each_list_of_a_txn_may_be_full_at_any_level_that_the_node_knows(void
     end = stpcpy(end, number("'success':[", SET("k#"), 1024, "],"));
     (void)stpcpy(end, number("'failure':[", DEL("'key':<k#>"), 1024, "]}"));
     etcd_rig_ask("/kv/txn", text, "r2 succeeded put{r2} *");
-    atomic_store(&etcd_rig.progress.level, LEVEL_PLAIN);
     etcd_rig_ask("/kv/txn", text, "r3 delete_range{r3 deleted:1} *");
 }
 
@@ -337,21 +336,6 @@ static void the_depth_of_a_txn_has_a_limit_of_its_own(void **state)
     }
 }
 
-static void expect_no_guards(const struct request *request)
-{
-    const struct kv *kv = replica_state(etcd_rig.nodes->node[etcd_rig.seat].replica);
-    assert_true(kv_level_needed(kv, &request->command) < LEVEL_GUARDS);
-}
-
-static void below_the_level_of_guards_each_path_is_a_branch(void **state)
-{
-    atomic_store(&etcd_rig.progress.level, LEVEL_MEMBERS);
-    etcd_rig.on_request = expect_no_guards;
-    a_nested_txn_takes_the_path_of_the_state_before_it(state);
-    etcd_rig_ask("/kv/txn", number("{'success':[", CREATE("k#"), 4, "]}"),
-                 "r7 succeeded txn{r0 put{r7}} *");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -363,9 +347,8 @@ int main(void)
         ETCD_TEST(a_nested_txn_takes_the_path_of_the_state_before_it),
         ETCD_TEST(a_txn_is_checked_on_all_its_paths),
         ETCD_TEST(independent_nested_txns_are_not_counted_as_paths),
-        ETCD_TEST(each_list_of_a_txn_may_be_full_at_any_level_that_the_node_knows),
+        ETCD_TEST(each_list_of_a_txn_may_be_full),
         ETCD_TEST(the_depth_of_a_txn_has_a_limit_of_its_own),
-        ETCD_TEST(below_the_level_of_guards_each_path_is_a_branch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -357,15 +357,6 @@ static void a_refused_call_revokes_the_lease_that_it_has_granted(void **state)
     etcd_rig_ask("/lease/leases", "{}", "r4 leases{ID:1} leases{ID:2} leases{ID:3}");
 }
 
-static void beside_release_0_5_0_a_holder_has_written_its_key_twice(void **state)
-{
-    (void)state;
-    grant_leases();
-    atomic_store(&etcd_rig.progress.level, LEVEL_MEMBERS);
-    etcd_rig_ask("/election/campaign", "{'name':<m>,'lease':1,'value':<v>}", "*m/1*");
-    expect_keys("*m/1=v@2/3/2+1 count:1");
-}
-
 /* ---- a node whose state is stale (K13, K16) ---- */
 
 /* The follower hears nothing more. Further calls go to the leader. */
@@ -540,7 +531,6 @@ int main(void)
         ETCD_TEST(a_waiter_leaves_no_key_although_its_node_never_applies_that),
         ETCD_TEST(an_overloaded_node_removes_a_waiter_once_it_has_room),
         ETCD_TEST(a_refused_call_revokes_the_lease_that_it_has_granted),
-        ETCD_TEST(beside_release_0_5_0_a_holder_has_written_its_key_twice),
         ETCD_TEST(a_lagging_node_does_not_grant_a_lock_that_has_passed_on),
         ETCD_TEST(a_lagging_node_finds_the_holder_after_its_write),
         ETCD_TEST(a_cancelled_repetition_on_a_lagging_node_keeps_the_lock),

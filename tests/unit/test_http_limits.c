@@ -44,9 +44,7 @@ static const char *const inner[] = {
     "client_inbox_bytes",
     "value_default_bytes",
     "short_key_bytes",
-    "cases_short_bytes",
-    // Only until all nodes run release 0.4.0.
-    "cases_old_bytes",
+    // Only in old logs.
     "results_old_bytes",
 };
 

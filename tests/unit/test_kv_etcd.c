@@ -330,9 +330,6 @@ static void only_a_grant_needs_space(void **state)
     assert_false(kv_stores(kv, &renew) || kv_stores(kv, &revoke));
     assert_int_equal(kv_growth(kv, &renew) + kv_growth(kv, &revoke), 0);
     assert_true(kv_deletes(kv, &revoke));
-    assert_int_equal(kv_level_needed(kv, &renew), LEVEL_ETCD);
-    assert_int_equal(kv_level_needed(kv, &(struct command){.op = op(OP_PUT, "k", 1)}),
-                     LEVEL_ETCD);
 }
 
 /* ---- the mark and the URLs ---- */

@@ -36,47 +36,6 @@ static struct response apply(struct kv *kv, struct command command)
     return response;
 }
 
-static void assert_level(const struct kv *kv, struct command command, bool is_long)
-{
-    assert_int_equal(kv_level_needed(kv, &command) == LEVEL_LONG_KEYS, is_long);
-}
-
-static void a_long_key_in_any_place_needs_its_level(void **state)
-{
-    (void)state;
-    struct kv *kv = txn_rig_new(LEVEL_MEMBERS);
-    const struct cs_view k = view_of_text("k");
-    for (size_t extra = 0; extra <= 1; extra++) {
-        const struct cs_view key = view_of(ZEROS, LIMIT_SHORT_KEY_BYTES + extra);
-        const struct operation operations[] = {
-            {.number = OP_PUT, .key = key},
-            {.number = OP_DELETE, .key = key},
-            {.number = OP_PUT, .key = k, .owner = key},
-            {.number = OP_ADD, .key = view_of(ZEROS, key.bytes - ADDED_NAME_BYTES)},
-            {.number = OP_CLEAR, .key = k, .end = key},
-            {.number = OP_LIST, .listing.after = key},
-            {.number = OP_LIST, .listing.owner = key},
-        };
-        for (size_t i = 0; i < sizeof operations / sizeof *operations; i++) {
-            steps[0] = operations[i];
-            assert_level(kv, (struct command){.op = steps[0]}, extra == 1);
-            assert_level(kv, txn_of(NULL, 1), extra == 1);
-        }
-        steps[0] = (struct operation){.number = OP_PUT, .key = k};
-        assert_level(kv, (struct command){.op = steps[0], .fence = key}, extra == 1);
-        struct condition condition = {CONDITION_VERSION, RELATION_EQUAL, .key = key};
-        assert_level(kv, txn_of(&condition, 1), extra == 1);
-        condition.key = k;
-        condition.end = key;
-        assert_level(kv, txn_of(&condition, 1), extra == 1);
-        steps[0].value = view_of(ZEROS, LIMIT_VALUE_BYTES);
-        steps[1] = (struct operation){.number = OP_PUT, .key = view_of_text("l")};
-        steps[1].value = view_of(ZEROS, extra * 32 * 1024);
-        assert_level(kv, txn_of(NULL, 2), extra == 1);
-    }
-    kv_destroy(&kv);
-}
-
 /* Replaces the state by one loaded from its records. */
 static void reload(struct kv **kv)
 {
@@ -94,7 +53,7 @@ static void a_stored_response_keeps_all_long_names_and_fits_a_record(void **stat
 {
     (void)state;
     enum { ADDS = 180, PREFIX_BYTES = LIMIT_KEY_BYTES - ADDED_NAME_BYTES - 5 };
-    struct kv *kv = txn_rig_new(LEVEL_LONG_KEYS);
+    struct kv *kv = txn_rig_new(LEVEL_BASE);
     const struct operation put = {.number = OP_PUT,
                                   .key = view_of_text("k"),
                                   .value = view_of(ZEROS, LIMIT_ONCE_VALUE_BYTES),
@@ -128,7 +87,7 @@ static void a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits(void **state
         LISTS = LIMIT_VISITED_KEYS / (KEYS * (1 + LIMIT_KEY_BYTES / 512))
     };
     static uint8_t key[LIMIT_KEY_BYTES];
-    struct kv *kv = txn_rig_new(LEVEL_LONG_KEYS);
+    struct kv *kv = txn_rig_new(LEVEL_BASE);
     const struct cs_view owner = view_of_text("owner");
     const struct operation put = {.number = OP_PUT,
                                   .key = view_of(key, sizeof key),
@@ -149,7 +108,6 @@ static void a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_long_key_in_any_place_needs_its_level),
         cmocka_unit_test(a_stored_response_keeps_all_long_names_and_fits_a_record),
         cmocka_unit_test(a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits),
     };

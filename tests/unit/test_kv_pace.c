@@ -207,8 +207,8 @@ static void pauses_change_neither_the_state_nor_the_response(void **state)
     uint64_t seed = 2;
     kv_observe(twins.eager, add_change, &twins.eager_changes);
     kv_observe(twins.paced, add_change, &twins.paced_changes);
-    kv_raise_level(twins.eager, LEVEL_GUARDS);
-    kv_raise_level(twins.paced, LEVEL_GUARDS);
+    kv_raise_level(twins.eager, LEVEL_BASE);
+    kv_raise_level(twins.paced, LEVEL_BASE);
     for (uint64_t round = 0; round < ROUNDS; round++) {
         const struct branch_size size = {.operation_count = STEPS};
         struct operation steps[STEPS];

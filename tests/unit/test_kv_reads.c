@@ -278,45 +278,6 @@ static void a_replay_marks_what_it_has_dropped(void **state)
     assert_string_equal(describe(), "ok=x; ok ...; ok a0=x; ok ... #2; deleted ...");
 }
 
-static uint32_t level_of(const char *text)
-{
-    const struct command command = command_of(text);
-    return kv_level_needed(kv, &command);
-}
-
-static void forms_and_sizes_that_earlier_releases_lack_need_their_level(void **state)
-{
-    (void)state;
-    static const char *const NEWER[] = {
-        "{'then':[['get','a']]}",
-        "{'then':[['list','a']]}",
-        "{'then':[['clear','a',{'end':'b'}]]}",
-        "{'then':[['clear','a',{'prev_item':true}]]}",
-        "{'then':[['put','a','',{'lease':1}]]}",
-        "{'else':[['put','a','',{'must_exist':true}]]}",
-        "{'if':[['number','a','=',1]]}",
-        "{'if':[['count','a','=',1,{'end':'b'}]]}",
-    };
-    for (size_t i = 0; i < sizeof NEWER / sizeof *NEWER; i++) {
-        assert_int_equal(level_of(NEWER[i]), LEVEL_RANGES);
-    }
-    assert_int_equal(level_of("{'if':[['owner','a','=','']],'then':[['clear','a']]}"),
-                     LEVEL_FIRST);
-    struct command put = {.op = OPERATION(PUT, "a")};
-    put.op.value = view_of(large, LIMIT_VALUE_DEFAULT_BYTES);
-    assert_int_equal(kv_level_needed(kv, &put), LEVEL_PLAIN);
-    const struct branch_size size = {.operation_count = 2};
-    struct operation two[] = {put.op, put.op};
-    two[1].value.bytes = (size_t)6 * LIMIT_SHORT_KEY_BYTES;
-    logged.bytes = 0;
-    branches_pack(&logged,
-                  &(struct branches){.count = 1, .sizes = &size, .operations = two});
-    const struct command txn = {.op.number = OP_TXN, .branches = view_of_buffer(&logged)};
-    assert_int_equal(kv_level_needed(kv, &txn), LEVEL_RANGES);
-    put.op.value.bytes++;
-    assert_int_equal(kv_level_needed(kv, &put), LEVEL_RANGES);
-}
-
 static void previous_values_keep_their_old_limit_below_the_level(void **state)
 {
     (void)state;
@@ -344,7 +305,6 @@ int main(void)
         TEST(counted_keys_are_not_visited_from_their_level_on),
         TEST(a_request_that_reads_too_much_changes_nothing),
         TEST(a_replay_marks_what_it_has_dropped),
-        TEST(forms_and_sizes_that_earlier_releases_lack_need_their_level),
         TEST(previous_values_keep_their_old_limit_below_the_level),
     };
     memset(large, 'x', sizeof large);

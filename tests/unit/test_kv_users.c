@@ -179,10 +179,7 @@ static void a_replacement_is_a_removal_and_an_addition_or_nothing(void **state)
     (void)state;
     uint64_t session = open_session(ann);
     struct user other = user_of("ann");
-    assert_int_equal(kv_level_needed(kv, (struct command[]){adding(other)}), LEVEL_USERS);
     other.replaces = true;
-    assert_int_equal(kv_level_needed(kv, (struct command[]){adding(other)}),
-                     LEVEL_REPLACED_USERS);
     kv_raise_level(kv, LEVEL_REPLACED_USERS);
     other.grants[other.grant_count++] = other.grants[0];
     assert_refused(adding(other), REASON_NONE);
@@ -275,8 +272,6 @@ static void a_full_cluster_refuses_a_new_token_but_no_revocation(void **state)
     struct replica *replica = nodes->node[nodes_run_until_led(nodes)].replica;
     const struct command add_eve = adding(user_of("eve"));
     const struct command remove_eve = removing("eve");
-    assert_int_equal(kv_level_needed(kv, &add_eve), LEVEL_USERS);
-    assert_int_equal(kv_level_needed(kv, &remove_eve), LEVEL_USERS);
     assert_int_equal(replica_check_space(replica, &add_eve), CS_OK);
     reports_set_disk(replica, 1);
     assert_int_equal(replica_check_space(replica, &add_eve), CS_MEMORY_FULL);

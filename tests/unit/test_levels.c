@@ -9,7 +9,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -22,14 +21,21 @@ static void set_level(uint32_t seat, uint32_t level)
     nodes->node[seat].replica->core->election.round = PAXOS_ROUND_OF_LEVEL(level);
 }
 
-static int start(void **state)
+/* The nodes have not met yet. */
+static int found(void **state)
 {
     (void)state;
     nodes = nodes_new_saving(NODES, SLOTS, 0);
     for (uint32_t seat = 0; seat < nodes->count; seat++) {
         nodes->node[seat].replica->kv->level = LEVEL_PLAIN;
     }
-    set_level(EARLIER, LEVEL_FIRST);
+    return 0;
+}
+
+static int start(void **state)
+{
+    (void)found(state);
+    set_level(EARLIER, LEVEL_BASE);
     (void)nodes_run_until_led(nodes);
     nodes_run(nodes, 500);
     return 0;
@@ -42,31 +48,148 @@ static int stop(void **state)
     return 0;
 }
 
-/* A number that orders versions of the form MAJOR.MINOR.PATCH. */
-static uint64_t rank_of(const char *version)
+static enum cs_status status_of(uint64_t ticket)
 {
-    uint64_t rank = 0;
-    for (uint32_t part = 0; part < 3; part++) {
-        char *end = NULL;
-        rank = rank * 1000 + strtoull(version, &end, 10);
-        assert_int_equal(*end, part < 2 ? '.' : '\0');
-        version = end + 1;
-    }
-    return rank;
+    return nodes_await(nodes, ticket, 5000)->reply.result.status;
 }
 
-static void each_known_level_names_its_first_release(void **state)
+static uint64_t put(uint32_t seat, struct operation operation)
+{
+    operation.number = OP_PUT;
+    operation.key = view_of_text("k");
+    const struct request request = {.ticket = ++nodes->last_ticket,
+                                    .command.op = operation,
+                                    .timeout_ms = 3000};
+    nodes_request(nodes, seat, &request);
+    return request.ticket;
+}
+
+/* The level that the slot raises the cluster to; 0: it has commands. */
+static uint32_t level_in(uint32_t seat, cs_slot slot)
+{
+    uint32_t level = 0;
+    (void)level_unpack(view_of_buffer(&nodes->node[seat].log[slot].payload), &level);
+    return level;
+}
+
+/* Leaves a leader whose state is below LEVEL_BASE, as with old data. Returns its seat. */
+static uint32_t lower_the_level(void)
+{
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        if (nodes->node[seat].replica != NULL) {
+            nodes->node[seat].replica->kv->level = LEVEL_USERS;
+        }
+    }
+    return nodes->node[0].replica->view.leader_seat;
+}
+
+static void hold_disks(bool is_held)
+{
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        nodes->node[seat].is_disk_held = is_held;
+    }
+}
+
+static void the_first_writes_of_a_new_cluster_follow_the_level(void **state)
 {
     (void)state;
-    assert_null(level_first_release(LEVEL_PLAIN));
-    assert_null(level_first_release(LEVEL_FIRST));
-    assert_string_equal(level_first_release(LEVEL_MEMBERS), "0.5.0");
-    for (uint32_t level = LEVEL_FIRST + 1; level < LEVEL_OWN; level++) {
-        assert_true(rank_of(level_first_release(level)) <
-                    rank_of(level_first_release(level + 1)));
+    uint64_t tickets[NODES];
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        tickets[seat] = put(seat, (struct operation){.ttl_ms = 60000});
     }
-    assert_true(rank_of(level_first_release(LEVEL_OWN)) <= rank_of(RELEASE_VERSION));
-    assert_null(level_first_release(LATER_LEVEL));
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        assert_int_equal(status_applied(status_of(tickets[seat])), CS_APPLIED_YES);
+    }
+    assert_int_equal(level_in(0, 1), LEVEL_OWN);
+}
+
+static void a_quorum_is_enough_for_the_base_level(void **state)
+{
+    (void)state;
+    nodes_kill(nodes, EARLIER);
+    nodes_run(nodes, 3000);
+    uint32_t leader = lower_the_level();
+    struct replica *replica = nodes->node[leader].replica;
+    replica->core->peers[EARLIER].asked_round = 0; // unheard since this node's start
+    cs_slot next = replica->view.length + 1;
+    assert_int_equal(status_of(put(leader, (struct operation){0})), CS_CREATED);
+    assert_int_equal(level_in(leader, next), LEVEL_BASE);
+    assert_int_equal(kv_level(replica->kv), LEVEL_BASE);
+}
+
+static void no_write_waits_until_the_level_is_decided(void **state)
+{
+    (void)state;
+    set_level(EARLIER, LEVEL_OWN);
+    nodes_run(nodes, 500);
+    hold_disks(true);
+    uint32_t leader = lower_the_level();
+    cs_slot before = nodes->node[leader].replica->view.length;
+    for (uint32_t i = 0; i < NODES; i++) {
+        (void)put((leader + i) % NODES, (struct operation){0});
+        nodes_run(nodes, 10);
+        assert_int_equal(nodes->node[leader].replica->view.length, before + 2 + i);
+    }
+    assert_int_equal(kv_level(nodes->node[leader].replica->kv), LEVEL_USERS);
+}
+
+static void an_increase_of_an_earlier_ballot_does_not_count(void **state)
+{
+    (void)state;
+    uint32_t leader = lower_the_level();
+    struct replica *replica = nodes->node[leader].replica;
+    cs_slot next = replica->view.length + 1;
+    replica->levels = (struct levels){.proposed_slot = next};
+    assert_int_equal(status_of(put(leader, (struct operation){0})), CS_CREATED);
+    assert_int_equal(level_in(leader, next), LEVEL_BASE);
+}
+
+static void a_leader_that_still_applies_its_log_proposes_no_write(void **state)
+{
+    (void)state;
+    assert_int_equal(status_of(put(0, (struct operation){0})), CS_CREATED);
+    nodes_run(nodes, 100);
+    uint32_t leader = lower_the_level();
+    struct replica *replica = nodes->node[leader].replica;
+    cs_slot length = replica->view.length;
+    const struct command command = {.op = {.number = OP_PUT, .key = view_of_text("k")}};
+    struct write_item *item = replica_new_write(replica, &command, 1);
+    replica_submit(replica, item);
+    replica->applied--;
+    replica_flush_writes(replica);
+    replica->applied++;
+    assert_int_equal(replica->view.length, length);
+    replica_end_write(replica, &item);
+}
+
+static void a_leader_of_the_last_release_gets_no_write_below_the_base_level(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    uint32_t follower = (leader + 1) % NODES;
+    struct kv *kv = nodes->node[follower].replica->kv;
+    set_level(leader, LEVEL_BASE);
+    nodes_run(nodes, 500);
+    kv->level = LEVEL_BASE - 1;
+    const struct nodes_answer *late =
+        nodes_await(nodes, put(follower, (struct operation){0}), 5000);
+    assert_int_equal(late->reply.result.status, CS_TIMED_OUT);
+    assert_non_null(strstr((const char *)late->value.data, "cluster level 6"));
+    uint64_t held = put(follower, (struct operation){0});
+    nodes_run(nodes, 500);
+    kv_raise_level(kv, LEVEL_BASE);
+    assert_int_equal(status_of(held), CS_CREATED);
+}
+
+static void a_write_of_the_newest_level_needs_the_last_upgrade(void **state)
+{
+    (void)state;
+    const struct operation restoring = {.ttl_ms = 60000, .ttl_left_ms = 30000};
+    assert_int_equal(status_of(put(0, restoring)), CS_OLD_RELEASE);
+    assert_int_equal(status_of(put(1, restoring)), CS_OLD_RELEASE);
+    set_level(EARLIER, LEVEL_OWN);
+    nodes_run(nodes, 500);
+    assert_int_equal(status_of(put(0, restoring)), CS_CREATED);
 }
 
 static void one_slot_raises_the_level_after_the_last_upgrade(void **state)
@@ -76,7 +199,7 @@ static void one_slot_raises_the_level_after_the_last_upgrade(void **state)
     const struct replica *first = nodes->node[0].replica;
     cs_slot applied = first->applied;
     struct cs_digest digest = kv_digest(first->kv);
-    assert_int_equal(kv_level(first->kv), LEVEL_FIRST);
+    assert_int_equal(kv_level(first->kv), LEVEL_BASE);
     set_level(EARLIER, LEVEL_OWN);
     nodes_run(nodes, 1000);
     for (uint32_t seat = 0; seat < NODES; seat++) {
@@ -95,24 +218,7 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
     const char *status =
         (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level\":7,\"cluster_level\":1"));
-}
-
-static void one_member_with_max_level_holds_the_level(void **state)
-{
-    (void)state;
-    struct paxos_core *holder = nodes->node[EARLIER].replica->core;
-    holder->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN) + PAXOS_ROUND_HELD;
-    nodes_run(nodes, 2000);
-    assert_int_equal(kv_level(nodes->node[0].replica->kv), LEVEL_OWN - 1);
-    assert_int_equal(paxos_member_of(nodes->node[0].replica->core, EARLIER).level,
-                     LEVEL_OWN);
-    const char *status =
-        (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level_held_by\":[\"n3\"]"));
-    set_level(EARLIER, LEVEL_OWN);
-    nodes_run(nodes, 1000);
-    assert_int_equal(kv_level(nodes->node[0].replica->kv), LEVEL_OWN);
+    assert_non_null(strstr(status, "\"level\":7,\"cluster_level\":6"));
 }
 
 static void a_marker_tells_no_level(void **state)
@@ -123,7 +229,7 @@ static void a_marker_tells_no_level(void **state)
     for (uint32_t ms = 0; ms < 10; ms++) {
         nodes_run(nodes, 1);
         assert_int_equal(paxos_member_of(nodes->node[0].replica->core, EARLIER).level,
-                         LEVEL_FIRST);
+                         LEVEL_BASE);
     }
 }
 
@@ -264,10 +370,16 @@ static void a_slot_is_applied_exactly_up_to_a_bad_command(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_known_level_names_its_first_release),
+        cmocka_unit_test_setup_teardown(
+            the_first_writes_of_a_new_cluster_follow_the_level, found, stop),
+        TEST(a_quorum_is_enough_for_the_base_level),
+        TEST(no_write_waits_until_the_level_is_decided),
+        TEST(an_increase_of_an_earlier_ballot_does_not_count),
+        TEST(a_leader_that_still_applies_its_log_proposes_no_write),
+        TEST(a_leader_of_the_last_release_gets_no_write_below_the_base_level),
+        TEST(a_write_of_the_newest_level_needs_the_last_upgrade),
         TEST(one_slot_raises_the_level_after_the_last_upgrade),
         TEST(a_member_that_is_down_holds_the_level),
-        TEST(one_member_with_max_level_holds_the_level),
         TEST(a_marker_tells_no_level),
         TEST(a_snapshot_keeps_the_level),
         TEST(a_node_halts_at_a_later_level_and_names_the_release),

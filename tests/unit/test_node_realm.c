@@ -40,7 +40,7 @@ static void only_different_realms_are_kept_apart(void **state)
     assert_false(passes("staging", "production", LEVEL));
 }
 
-static void frames_stay_readable_for_earlier_releases_below_the_level(void **state)
+static void a_founder_sends_no_label(void **state)
 {
     (void)state;
     struct realm realm;
@@ -91,7 +91,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(founders_with_different_tokens_ignore_each_other),
         cmocka_unit_test(only_different_realms_are_kept_apart),
-        cmocka_unit_test(frames_stay_readable_for_earlier_releases_below_the_level),
+        cmocka_unit_test(a_founder_sends_no_label),
         cmocka_unit_test(short_frame_has_no_label),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -554,7 +554,7 @@ static int make_samples(void **state)
     write_etcd();
     write_txn();
     save();
-    raise_level(LEVEL_GUARDS);
+    raise_level(LEVEL_BASE);
     write_guards();
     save();
     write_members();

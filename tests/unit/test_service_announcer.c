@@ -109,40 +109,20 @@ static void without_a_quorum_only_a_node_that_is_listed_serves(void **state)
     secure_await(first, CS_NO_QUORUM, "cannot be reached");
 }
 
-static void an_earlier_release_keeps_the_port_closed(void **state)
-{
-    (void)state;
-    replica_of(2)->core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_USERS);
-    secure_expect(etcd(NULL, OP_GET, "k"), CS_OLD_RELEASE, "0.4.0");
-    nodes_run(secure.nodes, 2000);
-    assert_int_equal(replica_stats_of(replica_of(0))->writes_applied, 0);
-    replica_of(2)->core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN);
-    nodes_run(secure.nodes, 500);
-    secure_expect(etcd(NULL, OP_GET, "k"), CS_NOT_FOUND, "");
-}
-
 /* Its state has no level yet, and its peers have not shown theirs. */
 static void a_node_that_has_not_caught_up_does_not_blame_a_release(void **state)
 {
     (void)state;
     struct replica *replica = replica_of(secure.follower);
     struct request put = secure_request("web", OP_PUT, "web/k");
-    struct request get = etcd("web", OP_GET, "web/k");
-    put.command.op.ttl_ms = 5000;
-    get.timeout_ms = 100;
+    put.command.op.ttl_ms = put.command.op.ttl_left_ms = 5000;
     secure_cut_follower(true);
     nodes_run(secure.nodes, 1500);
-    set_url(secure.follower, "http://joins:1");
     replica->kv->level = LEVEL_PLAIN;
-    replica->view.knows_members = false;
     replica->core->peers[secure.leader].asked_round = 0;
     replica->core->proof.is_given = false;
     replica->freshness = (struct freshness){0};
     secure_await(secure_send(secure.follower, put), CS_STARTING, "");
-    uint64_t ticket = secure_send(secure.follower, get);
-    assert_null(nodes_answer_to(secure.nodes, ticket));
-    assert_int_not_equal(nodes_await(secure.nodes, ticket, 200)->reply.result.status,
-                         CS_OLD_RELEASE);
 }
 
 /* The follower begins a run, with a state that lacks the last write. Returns that revision. */
@@ -398,7 +378,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         FRESH_TEST(a_new_cluster_serves_from_revision_1_and_then_stays_idle),
         FRESH_TEST(without_a_quorum_only_a_node_that_is_listed_serves),
-        FRESH_TEST(an_earlier_release_keeps_the_port_closed),
         SECURE_TEST(a_removed_node_ends_its_postponed_requests),
         SECURE_TEST(a_shortage_of_memory_refuses_only_large_requests),
         SECURE_TEST(a_node_that_has_not_caught_up_does_not_blame_a_release),

@@ -188,7 +188,6 @@ static void a_listing_may_refuse_the_join(void **state)
          "peer-advertise"},
         {"200", MEMBERS("{\"name\":\"a\",\"peer\":\"tcp://h:100\"}"), FETCH_REFUSED,
          "consens member rm a"},
-        {"200", "{\"members\":[" NAMED(a) "]}", FETCH_DOWN, "cluster level 5"},
         {"200", MEMBERS("{\"name\":\"a\",\"seat\":7}"), FETCH_REFUSED,
          "like a consens node"},
         {"200", "<html>", FETCH_REFUSED, "like a consens node"},

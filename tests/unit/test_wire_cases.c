@@ -2,7 +2,6 @@
  * Conditions and operations as the log has them: what comes back, which bytes are refused, and the
  * results of operations.
  */
-#include "base/level.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"
 
@@ -196,7 +195,7 @@ static void the_name_of_a_new_key_has_room_behind_its_folder(void **state)
     }
 }
 
-static void a_guard_names_an_earlier_branch_and_needs_its_level(void **state)
+static void a_guard_names_an_earlier_branch(void **state)
 {
     (void)state;
 #define EMPTY "\x90\x90"
@@ -210,7 +209,6 @@ static void a_guard_names_an_earlier_branch_and_needs_its_level(void **state)
         BYTES("\x92\x92" EMPTY "\x93\x00" EMPTY),
     };
     assert_true(branches_unpack(good, &room, &unpacked, &reason));
-    assert_int_equal(unpacked.level, LEVEL_GUARDS);
     assert_int_equal(unpacked.guards[1].branch, 1);
     assert_true(unpacked.guards[1].holds);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
@@ -224,7 +222,7 @@ int main(void)
         cmocka_unit_test(cases_come_back_as_they_were),
         cmocka_unit_test(a_fence_is_the_last_condition_of_each_case),
         cmocka_unit_test(other_bytes_are_refused),
-        cmocka_unit_test(a_guard_names_an_earlier_branch_and_needs_its_level),
+        cmocka_unit_test(a_guard_names_an_earlier_branch),
         cmocka_unit_test(the_name_of_a_new_key_has_room_behind_its_folder),
         cmocka_unit_test(results_follow_each_other),
     };

@@ -20,16 +20,6 @@ struct key_range keys_range_of(ProtobufCBinaryData key,
                                ProtobufCBinaryData range_end,
                                struct arena *arena);
 
-/*
- * Replaces bounds above LIMIT_SHORT_KEY_BYTES, which the log takes only from LEVEL_LONG_KEYS on,
- * with short ones. They cover the same keys only while no long key exists.
- */
-void keys_shorten(ProtobufCBinaryData *key,
-                  ProtobufCBinaryData *range_end,
-                  struct arena *arena);
-/* The same for all compares, ranges and deletions of a txn that has passed checks_txn(). */
-void keys_shorten_txn(const Pb__TxnRequest *txn, struct arena *arena);
-
 /* The results borrow their bytes from the arguments. */
 Pb__KeyValue keys_pair_of_item(const struct response_item *item);
 /* Of a `get` that has found the key. */

@@ -19,7 +19,6 @@
  *     one of that call (service/keys/lock_undo.h).
  */
 #include "base/entropy.h"
-#include "base/level.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/lock_queue.h"
 #include "wire/client_response.h"
@@ -276,14 +275,6 @@ static void wait_for_predecessor(struct etcd_call *call)
     ask_write(call, &put, UNDO_NOTE, finish_marked_put);
 }
 
-/* An abandoned call on a node of release 0.5.0 deletes any new key that was written only once. */
-static bool is_exposed_to_old_release(const struct etcd_call *call)
-{
-    const struct contender *contender = call->state;
-    return atomic_load(&call->etcd->progress->level) == LEVEL_MEMBERS &&
-           contender->written_revision == contender->lineup.own_created;
-}
-
 /* Takes the next step after each read of the queue. `has_found` means that an older key exists. */
 static void decide(struct etcd_call *call)
 {
@@ -299,8 +290,6 @@ static void decide(struct etcd_call *call)
         wait_for_predecessor(call);
     } else if (contender->is_overwritten) { // an earlier call may hold the lock
         ask_write(call, &put, UNDO_NONE, finish_last_put);
-    } else if (is_exposed_to_old_release(call)) {
-        ask_write(call, &put, UNDO_NOTE, finish_marked_put);
     } else {
         succeed(call);
     }

@@ -1,14 +1,11 @@
 /*
  * plan.c - flattens etcd's nested txn into the branches of a native one, and rebuilds the nested
  * response. A path has one decision, success or failure, for each txn with compares that it visits.
- * Below LEVEL_GUARDS each path becomes a branch, and the first one that holds runs. Paths can be
- * exponentially many, so from that level on a branch has a guard instead: it runs only if a given
- * earlier branch has held, or has failed.
+ * Paths can be exponentially many, so each compare and step appears once, in a branch with a guard:
+ * it runs only if a given earlier branch has held, or has failed.
  */
 #include "etcd/api/plan.h"
 
-#include "base/check.h"
-#include "base/level.h"
 #include "etcd/api/checks.h"
 #include "etcd/api/range_response.h"
 #include "etcd/api/writes.h"
@@ -53,39 +50,6 @@ static size_t follow(struct cursor *cursor, const Pb__TxnRequest *txn)
                           : 1;
     }
     return leaf_count;
-}
-
-static struct cs_view path_at(const struct txn_plan *plan, uint32_t index)
-{
-    return view_of(plan->paths[index], LIMIT_CASES);
-}
-
-/*
- * Lists all paths, success before failure, so the first one that holds is the one etcd takes.
- * False: there are more than LIMIT_CASES.
- */
-static bool list_paths(const Pb__TxnRequest *txn, struct txn_plan *plan)
-{
-    uint8_t path[LIMIT_CASES];
-    memset(path, DECISION_HOLDS, sizeof path);
-    while (plan->path_count < LIMIT_CASES) {
-        struct cursor cursor = {.path = view_of(path, sizeof path)};
-        memcpy(plan->paths[plan->path_count++], path, sizeof path);
-        (void)follow(&cursor, txn);
-        uint32_t count = cursor.decision_count;
-        if (count >= LIMIT_CASES) {
-            return false;
-        }
-        // The next path fails at this one's last success.
-        while (count > 0 && path[count - 1] == DECISION_FAILS) {
-            path[--count] = DECISION_HOLDS;
-        }
-        if (count == 0) {
-            return true;
-        }
-        path[count - 1] = DECISION_FAILS;
-    }
-    return false;
 }
 
 /* ---- the native form ---- */
@@ -154,7 +118,6 @@ struct packing {
     struct deferred_reads deferred;
     size_t late_cursor;
     uint32_t branch_count;
-    struct branch_size total;
     struct guard open; // an operation with this guard joins the last branch
     // The arrays of struct branches.
     struct cs_buffer sizes;
@@ -169,19 +132,12 @@ static struct branch_size *last_size(const struct packing *packing)
     return &sizes[packing->branch_count - 1];
 }
 
-static void add_branch(struct packing *packing)
-{
-    buffer_append(&packing->sizes, &(struct branch_size){0}, sizeof(struct branch_size));
-    packing->branch_count++;
-}
-
 static void add_compares(struct packing *packing, const Pb__TxnRequest *txn)
 {
     for (size_t i = 0; i < txn->n_compare; i++) {
         const struct condition condition = condition_of(txn->compare[i], packing->arena);
         buffer_append(&packing->conditions, &condition, sizeof condition);
         last_size(packing)->condition_count++;
-        packing->total.condition_count++;
     }
 }
 
@@ -189,7 +145,6 @@ static void add_operation(struct packing *packing, struct operation operation)
 {
     buffer_append(&packing->operations, &operation, sizeof operation);
     last_size(packing)->operation_count++;
-    packing->total.operation_count++;
 }
 
 /* Packs the branches for the log, and frees the arrays. False: the result is too large. */
@@ -209,51 +164,10 @@ static bool finish_packing(struct packing *packing, struct cs_buffer *out_packed
     return out_packed->bytes <= LIMIT_CASES_BYTES;
 }
 
-/* ---- a branch for each path ---- */
-
-/* Failed compares need no condition: had they held, an earlier branch would have been taken. */
-static void
-add_path(struct packing *packing, struct cursor *cursor, const Pb__TxnRequest *txn)
+static void add_branch(struct packing *packing, struct guard guard)
 {
-    struct steps steps = decide(cursor, txn);
-    if (steps.is_success) {
-        add_compares(packing, txn);
-    }
-    for (size_t i = 0; i < steps.count; i++) {
-        const Pb__Step *step = steps.items[i];
-        if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
-            add_path(packing, cursor, step->request_txn);
-        } else if (packing->has_operations) {
-            add_operation(packing, operation_of(step, packing->arena));
-        }
-    }
-}
-
-/* False: the txn does not fit this form. */
-static bool pack_paths(const Pb__TxnRequest *txn,
-                       struct arena *arena,
-                       struct txn_plan *plan,
-                       struct cs_buffer *out_packed)
-{
-    struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
-    if (!list_paths(txn, plan)) {
-        return false;
-    }
-    bool fits = true;
-    for (uint32_t i = 0; i < plan->path_count && fits; i++) {
-        add_branch(&packing);
-        add_path(&packing, &(struct cursor){.path = path_at(plan, i)}, txn);
-        fits = packing.total.condition_count <= LIMIT_CASE_PARTS &&
-               packing.total.operation_count <= LIMIT_CASE_PARTS;
-    }
-    return finish_packing(&packing, out_packed) && fits;
-}
-
-/* ---- branches with guards ---- */
-
-static void add_guarded_branch(struct packing *packing, struct guard guard)
-{
-    add_branch(packing);
+    buffer_append(&packing->sizes, &(struct branch_size){0}, sizeof(struct branch_size));
+    packing->branch_count++;
     buffer_append(&packing->guards, &guard, sizeof guard);
     packing->open = guard;
 }
@@ -272,7 +186,7 @@ static void add_leaf(struct packing *packing, const Pb__Step *step, struct guard
     }
     if (packing->branch_count == 0 || packing->open.branch != guard.branch ||
         packing->open.holds != guard.holds) {
-        add_guarded_branch(packing, guard);
+        add_branch(packing, guard);
     }
     add_operation(packing, operation);
 }
@@ -302,7 +216,7 @@ add_txn(struct packing *packing, const Pb__TxnRequest *txn, struct guard guard)
         add_steps(packing, txn->success, txn->n_success, guard);
         return;
     }
-    add_guarded_branch(packing, guard);
+    add_branch(packing, guard);
     add_compares(packing, txn);
     const uint16_t branch = (uint16_t)packing->branch_count;
     packing->open = (struct guard){branch, true};
@@ -315,9 +229,8 @@ static void maybe_add_closed_branch(struct packing *packing)
 {
     if (!packing->has_closed_branch) {
         packing->has_closed_branch = true;
-        add_guarded_branch(packing, (struct guard){0});
-        add_guarded_branch(packing,
-                           (struct guard){(uint16_t)packing->branch_count, false});
+        add_branch(packing, (struct guard){0});
+        add_branch(packing, (struct guard){(uint16_t)packing->branch_count, false});
     }
 }
 
@@ -350,17 +263,16 @@ add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
 }
 
 /* An account needs the rights for all steps, even those that cannot run, so they are added too. */
-static struct failure pack_guarded(const Pb__TxnRequest *txn,
-                                   bool has_account,
-                                   struct arena *arena,
-                                   struct txn_plan *plan,
-                                   struct cs_buffer *out_packed)
+static struct failure pack_txn(const Pb__TxnRequest *txn,
+                               bool has_account,
+                               struct arena *arena,
+                               struct txn_plan *plan,
+                               struct cs_buffer *out_packed)
 {
     struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
-    plan->path_count = 0;
     packing.deferred = plan->deferred;
     if (plan->deferred.count > 0) { // branch 1 always holds
-        add_guarded_branch(&packing, (struct guard){0});
+        add_branch(&packing, (struct guard){0});
     }
     add_txn(&packing, txn, (struct guard){0});
     if (has_account) {
@@ -368,7 +280,7 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
         add_omitted(&packing, txn, true);
     }
     if (packing.branch_count == 0) {
-        add_guarded_branch(&packing, (struct guard){0});
+        add_branch(&packing, (struct guard){0});
     }
     return finish_packing(&packing, out_packed) ? FAILURE_NONE : FAILURE_TOO_LARGE;
 }
@@ -384,9 +296,6 @@ struct failure plan_make(const Pb__TxnRequest *txn,
     if (failure.code != ETCD_OK) {
         return failure;
     }
-    if (terms.has_short_keys) {
-        keys_shorten_txn(txn, arena);
-    }
     *out_plan = (struct txn_plan){
         .has_writes = survey.write_count > 0,
         .is_local = survey.write_count == 0 && survey.range_count > 0 &&
@@ -398,12 +307,8 @@ struct failure plan_make(const Pb__TxnRequest *txn,
                                            terms.scope, arena);
     }
     // Further ranges fit no native transaction. The scan of each is still checked.
-    bool has_account = terms.has_account && terms.level >= LEVEL_ACCOUNTS &&
-                       survey.range_count <= LIMIT_GUARDED_PARTS;
-    return terms.level < LEVEL_GUARDS && out_plan->deferred.count == 0 &&
-                   pack_paths(txn, arena, out_plan, out_packed)
-               ? FAILURE_NONE
-               : pack_guarded(txn, has_account, arena, out_plan, out_packed);
+    bool has_account = terms.has_account && survey.range_count <= LIMIT_GUARDED_PARTS;
+    return pack_txn(txn, has_account, arena, out_plan, out_packed);
 }
 
 /* ---- the response ---- */
@@ -438,26 +343,14 @@ static Pb__TxnResponse *outline_path(struct cursor *cursor,
 
 // NOLINTEND(misc-no-recursion)
 
-/* Without guards, the engine names only the branch that it took. Returns that branch's path. */
-static struct cs_view find_path(const struct txn_plan *plan, struct cs_view branch)
-{
-    uint32_t index = 0;
-    while (view_compare(txn_branch_name(index + 1), branch) != 0) {
-        index++;
-        CHECK(index < plan->path_count); // the last branch has no condition
-    }
-    return path_at(plan, index);
-}
-
 /*
  * Builds the still empty response for the path that the engine took, and marks the deferred reads.
  */
 struct plan_outline plan_outline(const Pb__TxnRequest *txn,
                                  const struct txn_plan *plan,
-                                 struct cs_view branch,
+                                 struct cs_view path,
                                  struct arena *arena)
 {
-    const struct cs_view path = plan->path_count > 0 ? find_path(plan, branch) : branch;
     size_t leaf_count = follow(&(struct cursor){.path = path}, txn);
     struct plan_outline outline = {
         .leaves = arena_reserve(arena, leaf_count * sizeof(struct plan_leaf))};

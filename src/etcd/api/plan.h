@@ -2,17 +2,11 @@
  * plan.h - a nested txn as the branches of a native one.
  *
  * etcd evaluates all compares before the first write, so a txn takes one path, with a decision for
- * every txn on it that has compares. There are two native forms (api/txn.h).
+ * every txn on it that has compares.
+ * In the native form (api/txn.h), the compares of each txn are a branch whose outcome guards its
+ * steps:
  *
- * Every cluster level has the first, and it is used below LEVEL_GUARDS. Each path becomes a
- * branch whose conditions are the compares that succeed on it. Paths are ordered with success
- * before failure, so that the first branch whose conditions hold is the path that etcd takes:
- *
- *   if A {if B X else Y} else Z      A and B: X;  A: Y;  Z
- *
- * The number of paths can be exponential. With guards, each compare and operation appears once:
- *
- *                                    1. A;  2. if 1 held, B: X;  3. if 2 failed: Y;  if 1 failed: Z
+ *   if A {if B X else Y} else Z      1. A;  2. if 1 held, B: X;  3. if 2 failed: Y;  if 1 failed: Z
  *
  * Thread: any.
  */
@@ -27,22 +21,15 @@ struct txn_plan {
     bool is_local;   // it has ranges and nothing else, and all are serializable
     // Of a txn with writes; the native form leaves them out.
     struct deferred_reads deferred;
-    uint32_t path_count;                     // 0: the native form has guards
-    uint8_t paths[LIMIT_CASES][LIMIT_CASES]; // their decisions
 };
 
 struct plan_terms {
-    uint32_t level; // of the cluster
     enum deferred_scope scope;
     // The caller may be an account, which needs the rights for all steps (U8).
     bool has_account;
-    bool has_short_keys; // no long key can exist when the txn is applied
 };
 
-/*
- * Checks the txn, and puts its log form (wire/branches.h) into the empty buffer `out_packed`. The
- * cluster's level may be outdated, so a txn that needs guards gets them at any level.
- */
+/* Checks the txn, and puts its log form (wire/branches.h) into the empty buffer `out_packed`. */
 struct failure plan_make(const Pb__TxnRequest *txn,
                          struct plan_terms terms,
                          struct arena *arena,
@@ -61,10 +48,10 @@ struct plan_outline {
     size_t leaf_count;
 };
 
-/* Builds the response in the arena. `branch` is that of the native response. */
+/* Builds the response in the arena. `path` is the `branch` of the native response. */
 struct plan_outline plan_outline(const Pb__TxnRequest *txn,
                                  const struct txn_plan *plan,
-                                 struct cs_view branch,
+                                 struct cs_view path,
                                  struct arena *arena);
 
 #endif

@@ -6,7 +6,6 @@
  * those of a past revision. If the engine refuses it as too large, it leaves out all that it can
  * (deferred_reads.h). A DeleteRange that is refused in this way becomes such a txn.
  */
-#include "base/level.h"
 #include "etcd/api/checks.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/plan.h"
@@ -207,27 +206,11 @@ static void finish_scan(struct etcd_call *call)
 
 static void begin(struct etcd_call *call);
 
-static uint32_t level_of(const struct etcd_call *call)
-{
-    return atomic_load(&call->etcd->progress->level);
-}
-
-/*
- * True if no long key can exist when the request is applied, so long bounds may be shortened. Only
- * this node's own cluster/max-level proves that: another node may lift its limit at any time.
- */
-static bool has_short_keys(const struct etcd_call *call)
-{
-    uint32_t held = call->etcd->settings->level_max;
-    return held != 0 && held < LEVEL_LONG_KEYS && level_of(call) == LEVEL_MEMBERS;
-}
-
 /* True if the request was not applied, and the engine may take it in another form. */
 static bool is_too_large(const struct etcd_call *call, const struct response *response)
 {
     const struct txn_state *state = call->state;
-    return response->result.status == CS_TOO_MANY && !state->is_large &&
-           level_of(call) >= LEVEL_GUARDS;
+    return response->result.status == CS_TOO_MANY && !state->is_large;
 }
 
 static void
@@ -238,15 +221,6 @@ take_outcome(struct etcd_call *call, void *context, const struct response *respo
         state->is_large = true;
         begin(call);
         return;
-    }
-    if (response->result.status == CS_OLD_RELEASE && state->plan.path_count == 0) {
-        call_end(
-            call,
-            OWN_FAILURE(FAILED_PRECONDITION,
-                        "until all nodes run release 0.6.0, a txn that writes "
-                        "reads no past revision, and has at most 16 paths with "
-                        "1024 compares, 1024 operations and 1.5 MiB in total: "
-                        "split it, or finish the upgrade and remove cluster/max-level"));
     }
     if (!call_check(call, response)) {
         return;
@@ -322,8 +296,7 @@ static void begin(struct etcd_call *call)
         state->is_large ? DEFERRED_ALL_POSSIBLE : DEFERRED_NAMED_REVISIONS;
     bool has_account = call->credential.kind != CREDENTIAL_NONE &&
                        call->credential.kind != CREDENTIAL_HASH;
-    const struct plan_terms terms = {level_of(call), scope, has_account,
-                                     has_short_keys(call)};
+    const struct plan_terms terms = {scope, has_account};
     state->leaf_index = 0;
     if (call->has_written) { // a scan has lost its revision, or its memory
         call_end(call, FAILURE_RESULTS_DROPPED);
@@ -381,9 +354,6 @@ static void receive_delete(struct etcd_call *call, const ProtobufCMessage *messa
     Pb__DeleteRequest *deletion = arena_reserve(&call->arena, sizeof *deletion);
     *deletion = *(const Pb__DeleteRequest *)message;
     if (call_pass(call, checks_delete(deletion))) {
-        if (has_short_keys(call)) {
-            keys_shorten(&deletion->key, &deletion->range_end, &call->arena);
-        }
         struct request request = {.command.op =
                                       writes_delete_operation(deletion, &call->arena)};
         (void)call_ask(call, &request, take_deletion, deletion);

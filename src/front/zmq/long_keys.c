@@ -126,8 +126,7 @@ void long_keys_review(struct router *router,
     if (part->needs_short_keys) {
         withhold(router, part, response);
     } else if (part->key_bytes > LIMIT_SHORT_KEY_BYTES && part->key_bytes > limit &&
-               !response->knows_long_keys &&
-               (status == CS_NOT_FOUND || status == CS_OLD_RELEASE)) {
+               !response->knows_long_keys && status == CS_NOT_FOUND) {
         struct router_refusal refusal = refuse_key(router, part->key_bytes, limit);
         *response = (struct response){.id = response->id,
                                       .result.status = refusal.status,

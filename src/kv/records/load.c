@@ -82,7 +82,7 @@ static bool load_mark(struct kv *kv, struct cs_view fields)
     return true;
 }
 
-/* The cluster has applied transactions. */
+/* The cluster has applied transactions. Only old snapshots depend on this for their level. */
 static bool load_txns(struct kv_load *load, struct cs_view fields)
 {
     uint64_t forgotten = 0;
@@ -200,7 +200,7 @@ const char *kv_load_end(struct kv_load **load, struct kv **out_kv)
     } else {
         items_finish_load(&(*load)->kv->items);
     }
-    if (refusal == NULL && !(*load)->has_deletions) { // saved at LEVEL_PLAIN
+    if (refusal == NULL && !(*load)->has_deletions) { // old data, saved at LEVEL_PLAIN
         deletions_forget(&(*load)->kv->deletions, (*load)->kv->revision);
     }
     *out_kv = (*load)->kv;

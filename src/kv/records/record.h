@@ -47,8 +47,7 @@
 #include "kv/etcd.h"
 
 enum kv_record_type {
-    // Release d24b885 checks a backup by its highest type and loads no unknown type. With 0 its
-    // `snapshot save` keeps working, while its nodes refuse the state.
+    // The first field tells the kind of such a record.
     KV_RECORD_LATER = 0,
     KV_RECORD_TOTALS,
     KV_RECORD_SESSION,

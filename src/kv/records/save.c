@@ -43,7 +43,7 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     digest_add(&save->kept_sum, kv->idempotency.sum);
     digest_add(&save->kept_sum, kv->users.sum);
     digest_add(&save->kept_sum, kv->accounts.sum);
-    // This comes first, or an earlier release would report the records of this level as damaged.
+    // This comes first: loading checks the other records against it. Only old logs lack it.
     if (kv->level > LEVEL_FIRST) {
         const uint64_t level = kv->level;
         kv_record_put_words(&save->kept, KV_RECORD_LATER, &level, 1);
@@ -58,7 +58,7 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     }
     sessions_save(&kv->sessions, &save->kept);
     idempotency_save(&kv->idempotency, &save->kept);
-    if (kv->level >= LEVEL_FIRST) {
+    if (kv->level >= LEVEL_FIRST) { // false only before any level, or in old logs
         deletions_save(&kv->deletions, &save->kept);
         kv_record_put_words(&save->kept, KV_RECORD_TXNS, &kv->deletions.forgotten, 1);
     }

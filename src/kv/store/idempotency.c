@@ -108,7 +108,7 @@ static struct cs_digest digest_request(const struct command *command)
 static uint64_t pack_status(uint32_t level, const struct response *response)
 {
     const struct txn_trace *course = &response->trace;
-    if (level < LEVEL_STORED_COURSE) {
+    if (level < LEVEL_STORED_COURSE) { // only in old logs
         return response->result.status;
     }
     return (uint64_t)response->result.status | (uint64_t)course->branch << 32 |
@@ -205,7 +205,7 @@ uint64_t idempotency_next_deadline(const struct idempotency *table)
 uint64_t idempotency_fullest_bytes(const struct idempotency *table, uint32_t level)
 {
     uint64_t user_bytes = table->bytes - table->slot_bytes;
-    if (level < LEVEL_SLOT_KEYS) {
+    if (level < LEVEL_SLOT_KEYS) { // only in old logs
         return table->bytes;
     }
     return user_bytes > table->slot_bytes ? user_bytes : table->slot_bytes;
@@ -247,7 +247,7 @@ static enum idempotency_verdict judge_new(const struct idempotency *table,
                                           const struct entry *next,
                                           struct response *out_response)
 {
-    if (level < LEVEL_SLOT_KEYS) {
+    if (level < LEVEL_SLOT_KEYS) { // only in old logs
         return table->bytes < LIMIT_ONCE_BYTES ? IDEMPOTENCY_NEW : IDEMPOTENCY_FULL;
     }
     if (next != NULL && slot_key_shares_slot(key, key_of(next))) {
@@ -384,8 +384,8 @@ void idempotency_store(struct idempotency *table,
         results = view_of_buffer(&small);
     }
     struct entry *entry = add(table, words, command->once, results);
-    CHECK(entry != NULL); // idempotency_find()
-    if (level >= LEVEL_SLOT_KEYS) {
+    CHECK(entry != NULL);           // idempotency_find()
+    if (level >= LEVEL_SLOT_KEYS) { // false only in old logs
         evict_for(table, entry);
     }
     buffer_fini(&small);

@@ -63,6 +63,7 @@ static enum kv_reason check_sum(const struct kv *kv, const struct operation *ope
     int64_t sum = 0;
     const struct item *item = items_find(&kv->items, operation->key);
     bool is_long = item != NULL && item->value_bytes > LIMIT_NUMBER_BYTES;
+    // Only old logs add to a long number.
     return is_long && kv->level >= LEVEL_SHORT_NUMBERS
                ? REASON_NO_NUMBER
                : add_amount(item, operation, &sum);
@@ -346,7 +347,7 @@ static bool is_owning(const struct kv *kv, struct cs_view key)
     return owner != NULL && owner->owned_count > 0;
 }
 
-/* The limit below LEVEL_QUOTA, which ignores the request's other operations. */
+/* Only for old logs: the limit below LEVEL_QUOTA, which ignores the request's other operations. */
 static bool is_owner_full(const struct kv *kv, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, key);

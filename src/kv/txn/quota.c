@@ -108,7 +108,7 @@ static bool fills_a_lease(const struct kv *kv, const struct quota_request *reque
 
 /* ---- removals ---- */
 
-/* Below LEVEL_QUOTA an owner can exceed the limit. It must remain deletable. */
+/* An owner from an old log can exceed the limit. It must remain deletable. */
 static void count_owned(struct tally *tally, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&tally->kv->items.expiries, key);
@@ -206,6 +206,7 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     if (removes_too_many(&tally)) {
         return REASON_REMOVES_TOO_MANY;
     }
+    // Only old logs have this limit.
     if (kv->level < LEVEL_LARGE_LEASES && fills_a_lease(kv, request)) {
         return REASON_LEASE_FULL;
     }

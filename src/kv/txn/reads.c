@@ -58,7 +58,7 @@ bytes_after(const struct kv *kv, const struct operation *store, bool has_value)
     size_t owner_bytes = old != NULL ? item_view(old).owner.bytes : 0;
     owner_bytes = store->owner.bytes > owner_bytes ? store->owner.bytes : owner_bytes;
     if (may_keep && owner_bytes < LIMIT_SHORT_KEY_BYTES) {
-        owner_bytes = LIMIT_SHORT_KEY_BYTES; // as earlier releases count it (K3)
+        owner_bytes = LIMIT_SHORT_KEY_BYTES; // another count needs a new level (K3)
     }
     return ITEM_OVERHEAD_BYTES + store->key.bytes + owner_bytes +
            (has_value ? operation_value_bytes(kv, store) : 0);
@@ -106,6 +106,7 @@ static void count_page(struct tally *tally, const struct operation *list)
     struct cs_view last = listing->after;
     uint64_t left = limit_of(list);
     uint32_t cursor = 0;
+    // Only in old logs does a count without an owner visit its keys.
     bool visits_all = listing->counts &&
                       (listing->owner.bytes > 0 || tally->kv->level < LEVEL_FREE_COUNTS);
     struct item *item =

@@ -25,9 +25,8 @@ static const struct {
     [REASON_NO_NUMBER] = {CS_NO_NUMBER, "the value is not a 64-bit decimal integer"},
     [REASON_OVERFLOW] = {CS_NO_NUMBER, "the sum overflows a 64-bit integer"},
     [REASON_RESULTS_TOO_LARGE] =
-        {CS_TOO_MANY,
-         "the prev values and the names of added keys would exceed 1.5 MiB "
-         "in total (1 MiB until all nodes run release 0.4.0): request fewer"},
+        {CS_TOO_MANY, "the prev values and the names of added keys would exceed 1.5 MiB "
+                      "in total: request fewer"},
     [REASON_REMOVES_TOO_MANY] =
         {CS_TOO_MANY, "the request would delete more than 100000 keys, including "
                       "owned keys: split it into several requests"},
@@ -36,8 +35,7 @@ static const struct {
                               "names the same key, or clears it"},
     [REASON_ADDED_TWICE] = {CS_WRITTEN_TWICE,
                             "several adds to one prefix need a prefix of at most 999 "
-                            "bytes, or of 1005 to 8167, and all nodes on release 0.2.0 "
-                            "or later"},
+                            "bytes, or of 1005 to 8167"},
     [REASON_VALUE_TOO_LARGE] = {CS_TOO_LARGE, "the new value would exceed 1.5 MiB"},
     [REASON_NAME_IN_USE] =
         {CS_PRECONDITION,
@@ -53,9 +51,8 @@ static const struct {
     [REASON_LEASE_FOREIGN] =
         {CS_FORBIDDEN,
          "the lease belongs to another user: only that user and admins may use it"},
-    [REASON_LEASE_FULL] = {CS_TOO_MANY,
-                           "until all nodes run release 0.6.0, a lease has at most "
-                           "100000 keys: use several leases"},
+    // Only a response that was stored below LEVEL_LARGE_LEASES has this cause.
+    [REASON_LEASE_FULL] = {CS_TOO_MANY, "the lease would have exceeded 100000 keys"},
     [REASON_LEASE_EXISTS] = {CS_PRECONDITION,
                              "a lease with this id exists: choose another id"},
     [REASON_LEASE_TERMS] =

@@ -33,6 +33,7 @@ static uint64_t find_highest(const struct kv *kv, struct cs_view prefix)
 /* A name is also taken if it is the prefix of a key, which may be that name with a suffix. */
 static bool is_taken(const struct kv *kv, struct cs_view name)
 {
+    // Only old logs have no suffixes.
     return kv->level >= LEVEL_SEVERAL_ADDS
                ? items_count(&kv->items, (struct key_range){.key = name}) > 0
                : items_find(&kv->items, name) != NULL;
@@ -64,7 +65,7 @@ static struct cs_view name_further(const struct kv *kv,
                                    uint32_t rank,
                                    struct cs_buffer *names)
 {
-    // A suffix never makes a key long: the request has not asked for that.
+    // A suffix never makes a key long: the request has not asked for that. Old logs have none.
     size_t bytes_max =
         first.bytes > LIMIT_SHORT_KEY_BYTES ? LIMIT_KEY_BYTES : LIMIT_SHORT_KEY_BYTES;
     if (kv->level < LEVEL_SEVERAL_ADDS || first.bytes + SUFFIX_BYTES > bytes_max) {

@@ -11,13 +11,12 @@
 #include "kv/txn/reads.h"
 #include "kv/txn/sequential_keys.h"
 #include "wire/client_response.h"
-#include "wire/user.h"
 
 enum { COMPARED_KEYS_MAX = 100 * LIMIT_VISITED_KEYS }; // with pauses; about a second
 
 /* ---- applying ---------------------------------------------------------------------- */
 
-/* The limit below LEVEL_QUOTA, which does not count owned keys. */
+/* Only for old logs: the limit below LEVEL_QUOTA, which does not count owned keys. */
 static bool
 clears_too_many(const struct kv *kv, const struct operation *operations, uint32_t count)
 {
@@ -44,7 +43,7 @@ static struct txn_trace check_all(const struct kv *kv,
 {
     const uint64_t user = checked->user;
     struct scratch *scratch = kv->scratch;
-    bool has_quota = kv->level >= LEVEL_QUOTA;
+    bool has_quota = kv->level >= LEVEL_QUOTA; // false only in old logs
     size_t bytes = 0;
     struct write_set write_set;
     added_name_keys(kv, operations, count, &scratch->names);
@@ -55,6 +54,7 @@ static struct txn_trace check_all(const struct kv *kv,
     for (uint32_t i = 0; i < count; i++) {
         bytes += operation_result_bytes(kv, &operations[i]);
     }
+    // Only old logs have the lower limit.
     if (bytes >
         (kv->level >= LEVEL_RANGES ? LIMIT_RESULTS_BYTES : LIMIT_RESULTS_OLD_BYTES)) {
         return (struct txn_trace){.cause = REASON_RESULTS_TOO_LARGE};
@@ -352,14 +352,7 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
         (void)state_decode(kv, command, &branches);
         return branches.level;
     }
-    if (command->op.number == OP_TOKEN_ADD) {
-        return user_level(command->op.value);
-    }
-    if (command->fence.bytes > LIMIT_SHORT_KEY_BYTES) {
-        return LEVEL_LONG_KEYS;
-    }
-    uint32_t level = txn_operation_level(&command->op);
-    return level == LEVEL_FIRST && command_is_plain(command) ? LEVEL_PLAIN : level;
+    return txn_operation_level(&command->op);
 }
 
 bool kv_stores(const struct kv *kv, const struct command *command)

@@ -69,6 +69,7 @@ struct txn_trace write_set_init(struct write_set *out,
     for (uint32_t i = 0; i < out->count; i++) {
         const struct operation *next = out->sorted[i];
         bool overlaps = farthest != NULL && covers(farthest, next->key);
+        // Only old logs refuse deletions that overlap.
         if (overlaps && (level < LEVEL_RANGES || !operation_is_removal(farthest) ||
                          !operation_is_removal(next))) {
             return refuse_later(farthest, next, operations);

@@ -566,8 +566,6 @@ int engine_run(struct engine *engine)
         } else {
             turn(engine);
             const struct kv *kv = replica_state(engine->replica);
-            atomic_store_explicit(&engine->progress->level, kv_level(kv),
-                                  memory_order_relaxed);
             atomic_store_explicit(&engine->progress->revision, kv_revision(kv),
                                   memory_order_relaxed);
             atomic_store(&engine->progress->has_accounts, kv_auth_is_enabled(kv));

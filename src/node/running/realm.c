@@ -1,14 +1,13 @@
 #include "node/running/realm.h"
 
 #include "base/digest.h"
+#include "base/level.h"
 #include "base/log.h"
 
 #include <string.h>
 
 #define REALM_MARK UINT64_C(0x216d6c6165722d63) // "c-realm!"
 #define TOKEN_MARK UINT64_C(0x216e656b6f742d63) // "c-token!"
-
-enum { LABEL_LEVEL = 6 }; // the first cluster level at which all members read labels
 
 void realm_init(struct realm *realm, const char *name)
 {
@@ -46,7 +45,7 @@ static bool take_label(struct cs_view *frame, uint64_t mark)
 
 static bool has_label(const struct realm *realm, uint32_t level)
 {
-    return realm->name[0] != '\0' && level >= LABEL_LEVEL;
+    return realm->name[0] != '\0' && level >= LEVEL_BASE;
 }
 
 void realm_label(const struct realm *realm, uint32_t level, struct cs_buffer *frame)
@@ -106,7 +105,7 @@ bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
 struct cs_view realm_refusal(struct realm *realm)
 {
     realm->frame.bytes = 0;
-    realm_label(realm, LABEL_LEVEL, &realm->frame); // the caller has sent a label itself
+    realm_label(realm, LEVEL_BASE, &realm->frame); // the caller has sent a label itself
     return view_of_buffer(&realm->frame);
 }
 

@@ -31,7 +31,10 @@ void realm_fini(struct realm *realm);
 /* NULL: none, because this node founds no cluster any more. */
 void realm_set_token(struct realm *realm, const char *token);
 
-/* Both add the label, unless the cluster level is too low: earlier releases cannot read it. */
+/*
+ * Both add the label. Below LEVEL_BASE they add only a token's: a founder must not look like a
+ * member of the realm's running cluster (G9).
+ */
 void realm_label(const struct realm *realm, uint32_t level, struct cs_buffer *frame);
 /* The result is valid until the next call. */
 struct cs_view

@@ -2,7 +2,6 @@
 
 #include "base/check.h"
 #include "base/hex.h"
-#include "base/level.h"
 #include "config/address.h"
 #include "paxos/member.h"
 #include "wire/in_json.h"
@@ -70,15 +69,11 @@ static bool read_body(json_t *body, struct join_listing *out)
     const json_t *members = json_object_get(body, "members");
     const json_t *id = json_object_get(body, "cluster_id");
     size_t count = json_array_size(members);
-    json_int_t level = 0;
     int is_restored = 0;
-    bool is_valid =
-        count > 0 && count <= PAXOS_MEMBERS_MAX && in_json_is_text(id) &&
-        json_unpack(body, "{s?I s?b}", "level", &level, "restored", &is_restored) == 0 &&
-        level >= 0 && level <= UINT32_MAX;
-    *out = (struct join_listing){.cluster_id = read_id(id),
-                                 .level = (uint64_t)level,
-                                 .is_restored = is_restored != 0};
+    bool is_valid = count > 0 && count <= PAXOS_MEMBERS_MAX && in_json_is_text(id) &&
+                    json_unpack(body, "{s?b}", "restored", &is_restored) == 0;
+    *out =
+        (struct join_listing){.cluster_id = read_id(id), .is_restored = is_restored != 0};
     const struct cs_view realm = in_json_view(json_object_get(body, "realm"));
     if (realm.bytes > 0 && realm.bytes < sizeof out->realm) {
         memcpy(out->realm, realm.data, realm.bytes);
@@ -223,7 +218,7 @@ static enum merit judge(enum fetch_outcome outcome,
         return UNFORMED;
     }
     if (id_is_none(wanted)) {
-        return listing->level >= LEVEL_MEMBERS ? WANTED : SECOND_BEST;
+        return WANTED;
     }
     return id_equal(listing->cluster_id, wanted) ? WANTED
            : listing->is_restored                ? SECOND_BEST
@@ -296,16 +291,6 @@ enum fetch_outcome join_take_seat(const struct card *own,
     struct address_book *book = &listing->book;
     uint32_t seat = join_find_seat(book, own->name);
     seat = seat < PAXOS_MEMBERS_MAX ? seat : join_find_seat(book, "");
-    if (listing->level < LEVEL_MEMBERS) {
-        (void)error_set(
-            out_error,
-            "its cluster cannot change members yet. That needs cluster level %d: all "
-            "members must run release %s or later at the same time. To replace a "
-            "lost member first, list the same nodes as the others, and use --join "
-            "without a URL",
-            LEVEL_MEMBERS, level_first_release(LEVEL_MEMBERS));
-        return FETCH_DOWN; // a new cluster gets there in a moment
-    }
     if (seat == PAXOS_MEMBERS_MAX) {
         (void)error_set(out_error,
                         "its cluster has %d members, which is the maximum. Remove one "

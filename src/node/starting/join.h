@@ -16,7 +16,6 @@ enum { JOIN_PATIENCE_MS = 10 * 1000 }; // a new node tries this long to pass eac
 
 struct join_listing {           // from /-/members
     struct paxos_id cluster_id; // none: it has not formed
-    uint64_t level;             // 0: its release cannot change members
     bool is_restored;
     char node[CARD_NAME_BYTES];      // that has responded
     char realm[SETTINGS_TEXT_BYTES]; // of that node; "": none

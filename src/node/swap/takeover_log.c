@@ -190,8 +190,7 @@ static void keep_what_all_check(const Pb__TxnRequest *txn)
 /* Translates the txn with the code that serves live clients, so that it has the same effect. */
 static enum cs_status apply_txn(struct execution *run, const Pb__TxnRequest *txn)
 {
-    const struct plan_terms terms = {LEVEL_IMPORTS, DEFERRED_ALL_POSSIBLE,
-                                     .has_account = true};
+    const struct plan_terms terms = {DEFERRED_ALL_POSSIBLE, .has_account = true};
     struct command command =
         command_of(run->account, (struct operation){.number = OP_TXN});
     struct cs_buffer packed = {0};

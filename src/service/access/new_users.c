@@ -8,9 +8,6 @@
 static const char IS_ROOT[] =
     "this is the root token, which cannot have a second name; \"consens token new\" "
     "prints another";
-static const char CANNOT_REPLACE[] =
-    "a token can be replaced only from cluster level 6 on. Nothing was changed; finish "
-    "the upgrade, or remove the token and add it again";
 
 static struct cs_view hash_of(const struct user *user)
 {
@@ -32,11 +29,7 @@ enum cs_status new_users_check(struct callers *callers,
         *out_text = IS_ROOT;
         return CS_MALFORMED;
     }
-    *out_text = CANNOT_REPLACE;
-    return user.replaces && !replica_supports(callers->replica, command) &&
-                   replica_lag_ms(callers->replica) != RESPONSE_LAG_UNKNOWN
-               ? CS_OLD_RELEASE
-               : CS_OK;
+    return CS_OK;
 }
 
 static void add_rights(struct error *message, const struct user *user)

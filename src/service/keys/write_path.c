@@ -196,8 +196,7 @@ static struct write_item *new_write(struct write_path *writes,
                                     const struct waiter *waiter,
                                     const struct command *command)
 {
-    bool is_marked = (waiter->identity.root != 0 || waiter->identity.is_node) &&
-                     kv_level(replica_state(writes->replica)) >= LEVEL_ACCOUNTS;
+    bool is_marked = waiter->identity.root != 0 || waiter->identity.is_node;
     if (!is_marked && command->session == 0) {
         return replica_new_write(writes->replica, command, waiter->id);
     }

@@ -145,8 +145,7 @@ static void write_own(struct registrar *registrar, const struct member_entry *st
 
 bool registrar_is_awaited(const struct registrar *registrar)
 {
-    return registrar->settings->peer_urls != NULL && !registrar->is_entered &&
-           kv_level(replica_state(registrar->replica)) >= LEVEL_MEMBER_TABLE;
+    return registrar->settings->peer_urls != NULL && !registrar->is_entered;
 }
 
 /* An older state may hold the entry of an earlier member with this name. */

@@ -234,6 +234,14 @@ static void add_timed_out(const struct replica *replica,
                   "the leader did not confirm this read to %s in time. Retry, or read "
                   "with consistency=local",
                   own);
+    } else if (replica_awaits_level(replica) &&
+               replica_view(replica)->leader_seat != NO_SEAT) {
+        error_add(
+            out,
+            "%s has not reached cluster level %d, so the write was not proposed and "
+            "will not be applied. Retry. If this lasts, start all nodes of release "
+            "0.10.0 without cluster/max-level, or upgrade them",
+            own, LEVEL_BASE);
     } else {
         error_add(out,
                   "%s could not submit the write in time: it was not proposed and will "

@@ -1,7 +1,6 @@
 #include "unit/support/etcd_rig.h"
 
 #include "base/check.h"
-#include "base/level.h"
 #include "etcd/proto/json.h"
 #include "front/zmq/router.h"
 #include "limits/memo.h"
@@ -194,7 +193,6 @@ int etcd_rig_setup(void **state)
     (void)snprintf(etcd_rig.settings.nodes[0].name, SETTINGS_NAME_BYTES, "n%u",
                    etcd_rig.seat + 1);
     atomic_store(&etcd_rig.progress.is_over, true);
-    atomic_store(&etcd_rig.progress.level, LEVEL_OWN);
     etcd_rig_set_security(SETTINGS_OPEN);
     return 0;
 }
