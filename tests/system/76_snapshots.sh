@@ -46,8 +46,6 @@ head -c 1572864 /dev/urandom >"$work/largest"
 start_all
 until_true 20 all_ready
 is "a first write" created "$(put 0 first 1)"
-has_level() { [ "$(field 1 cluster_level)" = "$(field 1 level)" ]; } # for that, all nodes must run
-until_true 20 has_level
 kill_nine 2
 is "the largest value" created "$(curl -s -m 10 -T "$work/largest" "$(url 1)/largest")"
 for i in 0 1; do # they then keep no log for node 2, because they have not heard it (S12)

@@ -22,7 +22,6 @@ memberships() { # of all five nodes, as node 0 sees them: "vvvr-"
 }
 are() { [ "$(memberships)" = "$1" ]; }
 expect() { until_true 10 are "$2"; is "$1" "$2" "$(memberships)"; }
-has_level() { [ "$(field 0 cluster_level)" = "$(field 0 level)" ]; }
 has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; }
 warns() { field 0 warnings | grep -q ', .* cannot be reached'; }
 is_unheard() { "$consens" member ls --endpoints "$(url 0)" | grep -q "^$(name "$1") *unheard"; }
@@ -33,7 +32,7 @@ early=$!
 start_all
 wait $early
 like '--wait outlasts the start' '^0 .*nothing to change$' "$(cat "$work/early")"
-until_true 30 all_ready && until_true 10 has_level
+until_true 30 all_ready
 put_until 0 k v >/dev/null
 
 like 'a name that is no member is noted' '^0 .*"typo" is not a member; nothing to change$' \

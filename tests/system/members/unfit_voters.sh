@@ -9,8 +9,6 @@ for i in 0 1 2; do
     start "$i" CHAOS_CONTROL="$work/control-$i" LD_PRELOAD="$PWD/build/release/chaos-preload.so"
 done
 until_true 30 all_ready
-can_change() { [ "$(field "$1" cluster_level)" -ge 5 ]; }
-for i in 0 1 2; do until_true 20 can_change "$i"; done
 leader=$(find_leader)
 good=$(((leader + 1) % 3))
 bad=$(((leader + 2) % 3))
