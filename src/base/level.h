@@ -10,8 +10,6 @@
 #ifndef CONSENS_BASE_LEVEL_H
 #define CONSENS_BASE_LEVEL_H
 
-#include <stdint.h>
-
 #define RELEASE_VERSION "0.11.0"
 
 enum {
@@ -49,14 +47,8 @@ enum {
     LEVEL_RANGES = 4,
     // The state of etcd's API: numbered leases, the compaction mark, and the nodes' URLs.
     LEVEL_ETCD = 4,
-    // Members can be added and removed.
-    LEVEL_MEMBERS = 5,
     // The keys that a list in a transaction only counts are not visited keys.
     LEVEL_FREE_COUNTS = 6,
-    // A peer that supports this level reads troubles in replies (Z12), at any level of the cluster.
-    LEVEL_TROUBLES = 6,
-    // Likewise, it reads the results of its renewals (T6).
-    LEVEL_RENEWED = 6,
     // A lease of etcd's API may have any number of keys.
     LEVEL_LARGE_LEASES = 6,
     // A state that came from etcd, or was restored with a chosen jump (C10).
@@ -70,11 +62,5 @@ enum {
     // An announcement has inner addresses, and may lack the URL of etcd's API (N3).
     LEVEL_INNER_ADDRESSES = 6,
 };
-
-/*
- * The version of the first release that supports the level. NULL up to LEVEL_FIRST, whose releases
- * share one version, and above LEVEL_OWN, whose releases this one cannot know.
- */
-const char *level_first_release(uint32_t level);
 
 #endif

@@ -102,8 +102,7 @@ struct settings {
     char recover[SETTINGS_TEXT_BYTES]; // config/recovery.h; or ""
     char jump[SETTINGS_TEXT_BYTES]; // a number, by which both raise the revision; or ""
     bool audits_writes;
-    bool is_rejoin;     // the directory of a removed member asks to be admitted again
-    uint32_t level_max; // the cluster level does not rise above it; 0: not set
+    bool is_rejoin; // the directory of a removed member asks to be admitted again
     uint32_t log_durability; // enum settings_durability
     uint32_t log_interval_ms;
     uint64_t log_segment_bytes;

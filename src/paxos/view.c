@@ -146,7 +146,6 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
         .is_gated = peer->reply.gated != 0,
         .abstains = peer->reply.abstains != 0,
         .level = levels > 0 ? (uint32_t)levels - 1 : 0,
-        .level_max = levels > 0 ? (uint32_t)levels - 1 : 0,
         .round_trip_ms = peer->link.round_trip_ms,
         .is_answering = core->now_ms < peer->link.answers_until_ms,
         .durable = peer->reply.durable,

@@ -63,7 +63,6 @@ struct replica_settings {
     bool is_unlisted;       // the list of founders omits this node; for messages only
     bool needs_entry;       // it was started as etcd (Z15)
     bool never_founds;      // ... with the state `existing`
-    uint32_t level_max;     // the highest level that it proposes; 0: LEVEL_OWN
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);

@@ -548,7 +548,7 @@ static int make_samples(void **state)
     samples.time_ms = 1000;
     write_plain();
     save();
-    raise_level(LEVEL_MEMBERS);
+    raise_level(LEVEL_BASE - 1);
     write_branches();
     write_users();
     write_etcd();

@@ -19,7 +19,7 @@ void restore_prepare(struct kv *kv,
         kv_leave_cluster(kv, ORIGIN_REVISION_GAP, 0);
     } else {
         kv_leave_cluster(kv, jump, 0);
-        kv_raise_level(kv, LEVEL_IMPORTS); // earlier releases do not know this origin
+        kv_raise_level(kv, LEVEL_IMPORTS); // as 0.10.0 does with an old backup
     }
     head->cluster_id = origin_of(head->digest, word, jump);
     head->revision = kv_revision(kv);
