@@ -173,7 +173,9 @@ static void judge_step(void *context,
     struct fleet_host *host = fleet_host(fleet, machine);
     const struct paxos_config *config = paxos_config_of(core);
     fleet->world->stats->events++;
-    host->is_stray = host->is_stray ||
+    // A crash may lose a stray Config before it is durable. The directory is then still empty.
+    bool is_empty = config->member_count == 0 && !host->is_clone;
+    host->is_stray = (host->is_stray && !is_empty) ||
                      (!host->is_member && has_stray_voter(fleet, config)) ||
                      (config->member_count > 0 && judge->settled.member_count > 0 &&
                       !atlas_same_id(config->cluster_id, judge->settled.cluster_id));
