@@ -155,7 +155,7 @@ bool dialing_explain(const struct dialing *dialing,
     } else if (failure == DIALING_DENIED) {
         error_add(out,
                   "%s has the same secret, but denies this node's key: it runs a release "
-                  "before 0.5.0. Stop all nodes, and upgrade them",
+                  "before 0.5.0, which cannot work beside this one. Upgrade it",
                   name);
     } else if (failure == DIALING_MISMATCH) {
         error_add(
