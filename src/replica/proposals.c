@@ -81,6 +81,9 @@ static uint64_t find_gather_ms(const struct replica *replica)
 /* Proposes one slot. Returns false if the core accepts none now. */
 static bool propose_batch(struct replica *replica)
 {
+    // A forwarded command is proposed only under the ballot that its frame named (forward.c).
+    CHECK(replica->writes.foreign_count == 0 ||
+          ballot_is(replica->forwarding.taken_ballot, replica->view.promised));
     struct write_pack pack = write_queue_pack(&replica->writes, &replica->settings);
     cs_slot slot = effects_propose(replica, &replica->writes.builder.bytes,
                                    pack.seats_mask | replica->inflight.slot_seats);
