@@ -1,6 +1,6 @@
 /*
- * etcd.h - reads the state that only etcd's API needs: its leases and the nodes' URLs.
- * api/README.md specifies the commands that change it.
+ * etcd.h - the state that only etcd's API needs: leases, the compaction mark, the nodes' URLs and
+ * the quota. api/README.md specifies the commands that change it (ETCD_OPS in api/ops.h).
  *
  * Thread: engine only.
  */
@@ -8,6 +8,8 @@
 #define CONSENS_KV_ETCD_H
 
 #include "kv/kv.h"
+
+/* ---- reads ---- */
 
 // The user of a lease of an account, or from etcd, where leases have none (N2).
 #define KV_LEASE_SHARED UINT64_MAX
@@ -54,5 +56,26 @@ struct kv_counts { // for metrics, since the state was created or loaded; no par
 };
 
 const struct kv_counts *kv_counts_of(const struct kv *kv);
+
+/* ---- the quota ---- */
+
+/* An upper bound for the bytes by which kv_bytes() exceeds etcd's file with the same data. */
+uint64_t kv_etcd_quota_bytes(const struct kv *kv);
+
+/* ---- writes, for kv.c only ---- */
+
+void kv_etcd_apply(struct kv *kv,
+                   const struct command *command,
+                   uint64_t time_ms,
+                   struct response *out_response);
+
+/*
+ * Ends the leases that have expired. Their keys are deleted in `revision`. It begins no further
+ * lease after `keys_max` keys; the others expire with the next entry.
+ */
+void kv_etcd_expire(struct kv *kv,
+                    uint64_t time_ms,
+                    uint64_t revision,
+                    uint64_t keys_max);
 
 #endif

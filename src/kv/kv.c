@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/auth/auth_commands.h"
-#include "kv/etcd_commands.h"
+#include "kv/etcd.h"
 #include "kv/memory/compact.h"
 #include "kv/pace.h"
 #include "kv/records/save.h"
@@ -247,7 +247,7 @@ static void apply(struct kv *kv,
         auth_commands_apply(kv, &command->op, out_response);
     } else if (op_changes_etcd(command->op.number)) {
         kv_raise_level(kv, LEVEL_ETCD);
-        etcd_commands_apply(kv, command, time_ms, out_response);
+        kv_etcd_apply(kv, command, time_ms, out_response);
     } else if (command->op.number != OP_TXN) {
         apply_plain(kv, command, time_ms, out_response);
     } else if (command->once.bytes > 0) {
@@ -353,7 +353,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
         count += 1 + owned_count + (owned_count > 0 ? as_owner : 0);
     }
     if (count < LIMIT_CLEARED_KEYS) {
-        etcd_commands_expire(kv, time_ms, revision, LIMIT_CLEARED_KEYS - count);
+        kv_etcd_expire(kv, time_ms, revision, LIMIT_CLEARED_KEYS - count);
     }
 }
 

@@ -2,7 +2,7 @@
  * reports.c - exchanges state reports between the nodes: the digest after each checkpoint, to
  * detect a wrong state (S8), the size limit of the state (S9), and snapshots in progress (S13).
  */
-#include "kv/etcd_quota.h"
+#include "kv/etcd.h"
 #include "paxos/member_health.h"
 #include "replica/internal.h"
 

@@ -1,4 +1,4 @@
-#include "kv/etcd_quota.h"
+#include "kv/etcd.h"
 
 #include "kv/records/import.h"
 
