@@ -170,6 +170,7 @@ static void list_refused(struct fleet *fleet)
                 replica_refused_address(machine->replica, seat) != NULL) {
                 FLEET_SAW(fleet, LISTED);
                 machine_crash(machine, 100 * MS);
+                wiring_follow_seat(machine);
                 wiring_list_peer(machine, moved, seat);
             }
         }

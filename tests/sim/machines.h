@@ -178,6 +178,8 @@ void wiring_list_members(struct machine *machine, const struct machine *known);
 void wiring_edit_settings(struct machine *machine, const struct machine *moved);
 /* Its settings list the other machine at this seat, whether or not they did before. */
 void wiring_list_peer(struct machine *machine, const struct machine *peer, uint32_t seat);
+/* Moves its own entry to the seat that it was given, which frees the old one for a peer. */
+void wiring_follow_seat(struct machine *machine);
 /* The running machine records a clean stop in its book. */
 void wiring_note_stop(struct machine *machine);
 /* Sets the address that it tells the others. */

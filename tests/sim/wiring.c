@@ -82,6 +82,18 @@ void wiring_list_members(struct machine *machine, const struct machine *known)
     machine->joins = true;
 }
 
+void wiring_follow_seat(struct machine *machine)
+{
+    struct address_book *book = &machine->settings;
+    const struct card own = book->cards[book->own_seat];
+    if (book->own_seat != machine->seat) {
+        address_book_list(book, book->own_seat, "", "");
+        book->own_seat = machine->seat;
+        address_book_list(book, book->own_seat, own.name, own.peer);
+        book->cards[book->own_seat].has_joined = own.has_joined;
+    }
+}
+
 void wiring_list_peer(struct machine *machine, const struct machine *peer, uint32_t seat)
 {
     if (seat != machine->settings.own_seat && peer != machine) {
