@@ -109,8 +109,8 @@ letters=$(grep -oE '^[A-Z][0-9]' <<<"$known" | cut -c 1 | sort -u | tr -d '\n')
 words='C11 C23 C99 P50 P90 P99 U32 U64 X11 X86 Z0 Z85' # no rules
 documents='PAXOS|PRODUCT|DESIGN|TESTING|IDENTITY|STYLE|BENCH|FACTS'
 {
-    # The web page has SVG paths, whose commands look like ids.
-    search "(?<![A-Za-z0-9])[$letters][0-9]{1,2}(?![A-Za-z0-9])" --exclude-dir=ui
+    # The web page has SVG paths, whose commands look like ids. So does a date in a time zone's rule.
+    search "(?<![A-Za-z0-9])[$letters][0-9]{1,2}(?![A-Za-z0-9]|\.[0-9])" --exclude-dir=ui
     search "(?<= \()[^$letters\W\d_a-z][0-9]{1,2}(?=[,)])"
     awk '/^[0-9]/ && $4 != "-" { print FILENAME ":" FNR ":" $4 }' tests/mutants/*.txt
 } | awk -F: -v known="$known" -v words="$words" -v rules=$rules '

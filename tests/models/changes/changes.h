@@ -2,8 +2,8 @@
  * changes.h - changing members: random walks through rules Z1 to Z8 and Z19.
  *
  * Half of the walks begin with old data: a release before 0.5.0 appoints learners, until all nodes
- * are stopped at any moment and upgraded. The halt of Z19 is left out, as if no node heard another's
- * founders in time.
+ * are stopped at any moment and upgraded. The halt of Z19 is left out, as if no node heard
+ * another's founders in time.
  *
  * The model has no queue of messages. Each ballot keeps its Prepare and its log for ever, and any
  * step may deliver them, so they are lost, repeated and delayed without a bound. A reply arrives at
