@@ -11,6 +11,8 @@
 #define CONSENS_BASE_LEVEL_H
 
 #define RELEASE_VERSION "0.11.0"
+// A rolling upgrade starts from this release or a later one.
+#define RELEASE_OLDEST_PEER "0.10.0"
 
 enum {
     LEVEL_BASE = 6, // every member supports it, and no new command is logged below it

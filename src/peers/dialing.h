@@ -4,10 +4,6 @@
  * A method is CURVE with one line of the secret file, or plain. The dialling node cannot know which
  * one the peer expects, so it tries them in turn. Only failures that persist are reported.
  *
- * Each line has two keys to dial with. Earlier releases accept only that of this node's name, and a
- * peer that does not know the name accepts only the common one. If one is denied, the other
- * is tried.
- *
  * Thread: engine only.
  */
 #ifndef CONSENS_PEERS_DIALING_H

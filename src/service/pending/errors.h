@@ -15,9 +15,6 @@ void errors_set_status(const struct replica *replica,
                        enum cs_status status,
                        const struct waiter *waiter,
                        struct error *out);
-// A rolling upgrade starts from this release or a later one.
-#define RELEASE_OLDEST_PEER "0.10.0"
-
 /* Appends that these peers are too old, and the remedy. False: `seats` is empty. */
 bool errors_add_too_old(const struct replica *replica, uint32_t seats, struct error *out);
 /* "2 of 3 nodes cannot be reached from n1 (no response from n2, n3); ..." */

@@ -11,6 +11,7 @@
 
 enum { OPTION_METADATA = 95 }; // ZMQ_METADATA, which zmq.h declares only as a draft
 
+// NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): those of zmq.h
 const char *zmq_msg_gets(const zmq_msg_t *message, const char *property)
 {
     return strcmp(property, "X-Attachments") == 0 ? "1"
@@ -22,3 +23,4 @@ int zmq_setsockopt(void *socket, int option, const void *value, size_t bytes)
     return option == OPTION_METADATA ? 0
                                      : NEXT(zmq_setsockopt)(socket, option, value, bytes);
 }
+// NOLINTEND(readability-inconsistent-declaration-parameter-name)
