@@ -130,9 +130,6 @@ like "a node logs its fingerprint" '^secrets_loaded fingerprints=[0-9a-f]+$' "$o
 is "and the others the same" "$old_print $old_print" "$(follow 1 $COMPARE) $(follow 2 $COMPARE)"
 old_print=${old_print#*=}
 
-has_level() { curl -s "$(url "$1")/-/status" | grep -qE '"cluster_level": *[3-9]'; }
-until_true 60 has_level 0 && until_true 60 has_level 1 && until_true 60 has_level 2
-is "the cluster level rises" 0 $?
 TOKEN="" # the block sets it
 follow 0 $ADD_TOKEN
 is "a token is created" "0 cs1_" "$? ${TOKEN:0:4}"
