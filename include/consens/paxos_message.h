@@ -82,7 +82,7 @@ struct paxos_watermark { // the highest values that a peer has reported of itsel
     uint32_t unused;
 };
 
-// Boot numbers start here and increase by random steps. Earlier releases counted from 1.
+// Boot numbers start here and increase by random steps. Old directories count from 1.
 #define PAXOS_BOOT_RANDOM ((uint64_t)1 << 32)
 
 struct paxos_life { // an earlier run of this node, from its own disk (G2)

@@ -142,7 +142,7 @@ struct response_item {
     uint64_t version;
     uint64_t ttl_ms;      // 0: none
     struct cs_view owner; // empty: none
-    // Clients of earlier releases expect none of these, so they are set only on request.
+    // These are set only on request: protocol.md promises items without them.
     uint64_t lease;
     uint64_t omitted_bytes;  // the size of a value that is left out (SCAN_OMITS_VALUES)
     struct cs_view previous; // of a change: the packed item before it; empty: none

@@ -17,7 +17,7 @@ enum datadir_part {
     PART_MOVING,
     PART_OLD,
     PART_DROPPED,
-    PART_RECOVERING, // only earlier releases make these three
+    PART_RECOVERING, // these three are only read, in old directories
     PART_ASIDE,
     PART_RESTORING,
     PARTS_UNSETTLED, // those above

@@ -242,7 +242,7 @@ void gate_receive_hello(struct paxos_core *core, const struct paxos_message *mes
 static bool is_own_past(const struct paxos_core *core, const struct paxos_watermark *seen)
 {
     const struct paxos_life *lives = core->lives;
-    // Earlier releases counted boots from 1. Such numbers are only compared by magnitude.
+    // Old directories have boots counted from 1. Such numbers are only compared by magnitude.
     bool is_counted = seen->boot < PAXOS_BOOT_RANDOM;
     if (is_counted || seen->boot == core->settings.boot || seen->boot < lives[0].boot) {
         return true;

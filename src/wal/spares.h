@@ -5,8 +5,8 @@
  * end, or a spare, which reads as zeros. While the volume has room, every snapshot is a new file.
  * Otherwise it overwrites a spare, and the snapshot that it replaces becomes the next spare.
  *
- * A spare is named like an unfinished snapshot of a slot that no log reaches, so earlier releases
- * remove it. There are no spares if files->reserve is NULL.
+ * A spare is named like an unfinished snapshot of a slot that no log reaches. There are no spares
+ * if files->reserve is NULL.
  *
  * Thread: the snapshot worker; spares_keep() also the log's helper.
  */

@@ -29,7 +29,7 @@
  * 1640   8  log time of the slot
  * 1648   8  number of the last obsolete segment
  * 1656  16  origin, if a restore wrote that snapshot (C9); else zero
- * 1672  28  --adopt (M6): stage, node number, accepted, length. Release d24b885 ignores it
+ * 1672  28  --adopt (M6): stage, node number, accepted, length
  * 1700  80  version 5: the rest of the config (record.c)
  * 1780      zeros up to 4 KiB
  *
@@ -77,10 +77,8 @@ struct copy {
 /* ---- one copy ---------------------------------------------------------------------- */
 
 /*
- * Higher versions make earlier releases refuse the directory. Version 2: they would let a learner
- * vote, and mistake a named member for its predecessor. Version 3: they would miss the deleted
- * segments. Version 4: they would form a cluster with empty directories. Version 5: they would
- * count every seat as a voter.
+ * The lowest version that can express the contents (superblock.h). A program that does not know a
+ * version refuses the directory.
  */
 static uint32_t version_of(const struct superblock *superblock)
 {

@@ -16,10 +16,10 @@ enum {
     SUPERBLOCK_COPY_BYTES = FILES_ALIGN_BYTES,
     SUPERBLOCK_FILE_BYTES = SUPERBLOCK_COPIES * SUPERBLOCK_COPY_BYTES,
     SUPERBLOCK_FORMAT_VERSION = 1,
-    SUPERBLOCK_MEMBER_VERSION = 2, // learners or named members; old releases refuse it
-    SUPERBLOCK_BASE_VERSION = 3,   // the log begins after a snapshot; likewise
-    SUPERBLOCK_ORIGIN_VERSION = 4, // a restore wrote that snapshot (C9); likewise
-    SUPERBLOCK_CHANGE_VERSION = 5, // the members have changed (Z1); likewise
+    SUPERBLOCK_MEMBER_VERSION = 2, // learners or named members
+    SUPERBLOCK_BASE_VERSION = 3,   // the log begins after a snapshot
+    SUPERBLOCK_ORIGIN_VERSION = 4, // a restore wrote that snapshot (C9)
+    SUPERBLOCK_CHANGE_VERSION = 5, // the members have changed (Z1)
 };
 
 #define SUPERBLOCK_NAME         "superblock"

@@ -21,7 +21,7 @@ struct endpoints_report { // views are borrowed
     uint64_t cluster;     // identifies the cluster; 0: the node is not a member yet
     uint64_t generation;  // rises with each change of members
     bool is_ready;        // the node passes the check of /-/ready
-    uint64_t process_tag; // random for each process; 0: its release has none
+    uint64_t process_tag; // random for each process; 0: none
     bool is_restored;     // the cluster began with a backup (C10)
     uint32_t member_count;
     struct member_ports members[PAXOS_MEMBERS_MAX];

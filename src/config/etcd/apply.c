@@ -379,7 +379,7 @@ static void take_numbers(const struct as_etcd_raw_settings *raw,
 
 /*
  * Turns etcd's auto-compaction into the history to retain, in revisions or as a time; a bare number
- * then means hours. A bad value only warns, because earlier releases started with any.
+ * then means hours. A bad value only warns, as the manual promises.
  */
 static void take_retention(const struct as_etcd_raw_settings *raw,
                            struct settings *settings)

@@ -72,7 +72,7 @@ struct history {
 
 /*
  * Views are valid until the next apply, sweep or trim. Only `old` has a deadline, and it is 0 in a
- * record that an earlier release has saved.
+ * record that 0.10.0 or an earlier release has saved.
  */
 struct history_record {
     uint64_t revision;

@@ -12,7 +12,7 @@
  *   then          the key, the old value, the old owner
  *
  * A creation has version 0, and `modified` is the revision of the key's tombstone, or 0. A record
- * with a deadline has 128 added to its reason, so that earlier releases do not take it for a lease.
+ * with a deadline has 128 added to its reason, which tells the deadline from a lease.
  *
  * Thread: the owner of the state.
  */
