@@ -4,7 +4,7 @@
 set -euo pipefail
 arch=$1 triplet=$2
 binaries=(libc6-dev linux-libc-dev libssl-dev libsodium-dev libnghttp2-dev libprotobuf-c-dev libjansson-dev libyaml-dev
-    libcrypt-dev libxxhash-dev libbsd-dev libzmq3-dev libczmq-dev libcivetweb-dev zlib1g-dev libzstd-dev)
+    libcrypt-dev libxxhash-dev libbsd-dev libzmq3-dev libczmq-dev libcivetweb-dev libmsgpack-c-dev zlib1g-dev libzstd-dev)
 # Debian's libzmq.a needs GSSAPI, and its libczmq.a libsystemd, which have no static library. civetweb has none either,
 # and libxxhash.a lacks the code for AVX2.
 sources=(zeromq3 czmq civetweb xxhash)
