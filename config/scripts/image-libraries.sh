@@ -3,7 +3,7 @@
 # system. Their packages, and those of the installed FILEs, get their licenses and their entries for vulnerability scanners.
 set -eu
 root=$1
-libraries=$(ldd "$2")
+libraries=$(LD_LIBRARY_PATH="/lib/$(uname -m)-linux-gnu" ldd "$2") # not those that a compiler has brought
 shift 2
 if echo "$libraries" | grep 'not found' >&2; then
     exit 1
