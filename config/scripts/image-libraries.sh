@@ -13,8 +13,8 @@ mkdir -p "$root/var/lib/dpkg/status.d"
 for path in $(echo "$libraries" | grep -o '/[^ ]*') "$@"; do
     install -D -m 755 "$path" "$root$path"
     file=$(realpath "$path")
-    # Debian 12 lists some files of /usr/lib and /usr/bin under /lib and /bin.
-    owner=$(dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}")
+    # Debian 12 lists some files of /usr/lib and /usr/bin under /lib and /bin. A newer compiler may have redirected a link.
+    owner=$(dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}" 2>/dev/null || dpkg-query -S "/usr$path")
     owner=${owner%%: *}
     package=${owner%:*}
     dpkg-query -s "$owner" >"$root/var/lib/dpkg/status.d/$package"
