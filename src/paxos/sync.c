@@ -215,9 +215,13 @@ void sync_receive_entries(struct paxos_core *core, const struct paxos_message *m
 void sync_tick(struct paxos_core *core)
 {
     const struct staging *staging = &core->staging;
-    if (core->role == PAXOS_FOLLOWER && staging->is_active &&
-        !ballot_is_none(staging->ballot) &&
-        round_trips_is_overdue(core, core_seat_of(core, staging->ballot),
+    if (core->role != PAXOS_FOLLOWER || !staging->is_active) {
+        return;
+    }
+    // A later Config may have given the leader's index to another node.
+    uint32_t seat = core_seat_of(core, staging->ballot);
+    if (seat != NO_SEAT &&
+        round_trips_is_overdue(core, seat,
                                staging->fetch_sent_ms + core->settings.resend_ms)) {
         fetch_rest(core);
     }
