@@ -287,7 +287,9 @@ void clients_deliver(struct world *world, struct node *node, uint32_t index)
         return;
     }
     maybe_ask_for_leader(world, node, index);
-    const struct sim_operation *operation = &world->history.operations[index];
+    struct sim_operation *operation = &world->history.operations[index];
+    operation->must_be_undoable =
+        index % 4 == 0 && op_takes(operation->operation, TAKES_UNDOABLE);
     struct cs_buffer *value = &world->scratch;
     value->bytes = 0;
     if (op_takes(operation->operation, TAKES_VALUE) || operation->operation == OP_TXN) {
@@ -299,8 +301,7 @@ void clients_deliver(struct world *world, struct node *node, uint32_t index)
         .consistency = operation->consistency,
         .min_revision = operation->min_revision,
         .timeout_ms = operation->timeout_ms,
-        .must_be_undoable =
-            index % 4 == 0 && op_takes(operation->operation, TAKES_UNDOABLE),
+        .must_be_undoable = operation->must_be_undoable,
     };
     if (operation->operation != OP_SESSION) {
         request.command.op.key = options_key_name(operation->key, world->names.key);

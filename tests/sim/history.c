@@ -345,6 +345,10 @@ is_so(const struct world *world, const struct node *node, enum cs_status status)
     if (status == CS_STOPPING) {
         return node->is_stopping;
     }
+    if (status == CS_NOT_UNDOABLE) {
+        return world->swarm.history_bytes !=
+               0; // such a history may be smaller than a value
+    }
     if (status == CS_STARTING) {
         // Or it has no state, or needs a peer's: its own may lag far behind.
         bool may_lack_level = kv_level(replica_state(node->replica)) < LEVEL_OWN &&
@@ -405,6 +409,9 @@ static bool is_plausible(const struct sim_operation *operation, bool removes_a_k
                      operation->operation == OP_TXN || operation->operation == OP_SESSION;
     if (may_store || (op_is_write(operation->operation) && !removes_a_key)) {
         possible |= STATUS(DISK_FULL); // the last segment is for deletes (W6)
+    }
+    if (operation->must_be_undoable) {
+        possible |= STATUS(NOT_UNDOABLE);
     }
     if (operation->session != 0) {
         possible |= STATUS(SESSION_EXPIRED) | STATUS(SESSION_STALE);

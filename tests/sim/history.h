@@ -33,6 +33,7 @@ struct sim_operation {
     uint32_t condition; // enum command_condition
     uint32_t consistency;
     uint32_t value_bytes;
+    bool must_be_undoable;
     uint64_t condition_revision;
     uint64_t min_revision;
     uint64_t timeout_ms;
