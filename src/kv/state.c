@@ -8,17 +8,6 @@
 
 static const struct kv_item NO_ITEM = {0};
 
-uint32_t kv_level(const struct kv *kv)
-{
-    return kv->level;
-}
-
-void kv_raise_level(struct kv *kv, uint32_t level)
-{
-    CHECK(level <= LEVEL_OWN);
-    kv->level = level > kv->level ? level : kv->level;
-}
-
 bool state_decode(const struct kv *kv,
                   const struct command *command,
                   struct branches *out_branches)
