@@ -3,7 +3,8 @@
  *
  * One thread keeps --calls requests in flight for --ms: it waits for the oldest and sends
  * another. The keys are written once before. Prints the rate and the median latency; exits 1 if a
- * request fails. It uses only <consens/client.h>, so it also links to the last release's libconsens.
+ * request fails. It uses only <consens/client.h>, so it also links to the last release's
+ * libconsens.
  */
 #include "program.h"
 #include "stats.h"

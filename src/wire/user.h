@@ -19,7 +19,7 @@
 #include "base/error.h"
 #include "base/json.h"
 
-// A refused token_add has this in its message only if it would succeed without the user of its name.
+// A refused token_add has this in its message only if it would succeed without that name's user.
 #define USER_REPLACEABLE "replace it (--from FILE --replace)"
 
 /* False: no user can have this name. */
