@@ -20,9 +20,14 @@ done
 "$here/relay.py" carried $((trip_ms / 2)) 0 "${pairs[@]}" &
 helpers+=($!)
 until_true 20 test -e carried
-consens=$earlier start 0
-start 1
-start 2
+consens=$earlier start_all
+has_level() { [ "$(field "$1" cluster_level)" = 6 ]; }
+for i in 0 1 2; do until_true 60 has_level $i; done
+for i in 1 2; do
+    kill_nine $i
+    start $i
+    until_true 60 all_ready
+done
 
 lead() { until_true 60 all_ready && as_root -f -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))" >/dev/null; }
 write() { as_root -XPUT "$(url "$1")/$2" -d "$2"; }
