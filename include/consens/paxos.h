@@ -10,7 +10,7 @@
  * the models.
  *
  * The core knows entries only by slot, time and digests; the caller keeps the payloads.
- * src/paxos/rules.md explains rule ids such as A7. A `seat` is a member index.
+ * src/paxos/rules.md explains rule ids such as A7. A parameter `member` is a member index.
  *
  * After every paxos_step() the caller must, in this order:
  *   1. BODIES   keep the payloads that the core now refers to: after PROPOSE, the proposed one if
@@ -83,7 +83,7 @@ struct paxos_event {
     bool is_too_small; // the state exceeds this node's limit (S9)
     cs_slot cut;
     struct paxos_digest cut_chain; // chain(cut)
-    uint32_t waiting_seats;        // PROPOSE: mask of members with waiting clients (A6)
+    uint32_t waiting_members;      // PROPOSE: mask of members with waiting clients (A6)
     const struct paxos_message *message;
     struct paxos_change change;
     uint64_t time_limit_ms; // set in every event: log time stops there (T5); 0: nowhere
@@ -129,7 +129,7 @@ enum paxos_halt {
     PAXOS_HALT_NONE = 0,
     PAXOS_HALT_DIVERGED,    // two decided prefixes differ
     PAXOS_HALT_AMNESIA,     // a peer remembers more of this node than its disk has (G2)
-    PAXOS_HALT_TWIN,        // the member runs on another copy of this directory (G6)
+    PAXOS_HALT_CLONE,       // the member runs on another copy of this directory (G6)
     PAXOS_HALT_WIPED,       // empty, but peers know this node; `joins` is not set
     PAXOS_HALT_LOST,        // a slot that may have been chosen has no copy left (P4)
     PAXOS_HALT_UNREADABLE,  // set by the caller: a decided payload cannot be decoded
@@ -137,7 +137,7 @@ enum paxos_halt {
     PAXOS_HALT_STATE,       // set by the caller: the state in memory is corrupt
     PAXOS_HALT_OUTVOTED,    // set by the caller: a quorum of peers has another state (S8)
     PAXOS_HALT_REMOVED,     // this node is no longer a member; not an error (Z7)
-    PAXOS_HALT_RESEATED,    // a learner must restart with the member index halt_peer (Z6)
+    PAXOS_HALT_NEW_INDEX,   // a learner must restart with the member index halt_peer (Z6)
     PAXOS_HALT_CALLED,      // a cluster of one is a member of another cluster (Z8)
     PAXOS_HALT_APPOINTMENT, // old directories disagree about a member (Z19)
 };
@@ -151,7 +151,7 @@ bool paxos_halt_is_stale(uint32_t halt);
 enum paxos_trace_kind {     // role changes and similar, for logs and tests
     PAXOS_TRACE_FORMED = 1, // Config durable here
     PAXOS_TRACE_STARTED,    // START durable here
-    PAXOS_TRACE_GATE_OPEN,
+    PAXOS_TRACE_CHECK_PASSED,
     PAXOS_TRACE_TAKE_OVER, // ballot
     PAXOS_TRACE_PROMISED,  // ballot
     PAXOS_TRACE_LEADING,   // ballot, slot = S_b (not yet decided)
@@ -225,8 +225,9 @@ struct paxos_effects {
 /* ---- a core ------------------------------------------------------------------------ */
 
 struct paxos_settings {
-    uint32_t seat;
-    uint32_t member_count; // of the founders; after a change of members, any above `seat`
+    uint32_t member_index;
+    // of the founders; after a change of members, any above its index
+    uint32_t member_count;
     uint64_t names[PAXOS_MEMBERS_MAX]; // digests, not 0: the founders' and this node's
     struct paxos_id incarnation;       // of the data directory; new for a learner (M1)
     struct paxos_id fresh_cluster_id;  // random; used if this node forms the cluster (C8)
@@ -300,7 +301,7 @@ enum paxos_log_fate { // the effect of a snapshot on the log (S6)
 
 enum paxos_role {
     PAXOS_FORMING = 1, // no durable START yet (C8)
-    PAXOS_GATED,       // recovering: the startup check has not passed yet (G2)
+    PAXOS_RECOVERING,  // recovering: the startup check has not passed yet (G2)
     PAXOS_FOLLOWER,
     PAXOS_PREPARING,
     PAXOS_LEADER,
@@ -308,7 +309,7 @@ enum paxos_role {
 
 struct paxos_view {
     uint32_t role;
-    uint32_t leader_seat; // PAXOS_MEMBERS_MAX: none known
+    uint32_t leader_index; // PAXOS_MEMBERS_MAX: none known
     struct paxos_ballot promised;
     struct paxos_ballot accepted;
     struct paxos_ballot leader;
@@ -420,7 +421,7 @@ struct paxos_route {             // the node to which messages for a member inde
     bool is_applicant; // it is no member yet, and has asked the leader with --join
 };
 
-struct paxos_route paxos_route_of(const struct paxos_core *core, uint32_t seat);
+struct paxos_route paxos_route_of(const struct paxos_core *core, uint32_t member);
 
 /* Fills in type and header of a message that the caller sends itself (SERVE). */
 void paxos_stamp(const struct paxos_core *core,
@@ -438,7 +439,7 @@ bool paxos_is_urgent(const struct paxos_message *message);
  * False while messages that the peer sent before `since_ms` may still be in flight. A heartbeat
  * with PAXOS_ROUND_MARKER, sent after that time, settles the question (A11).
  */
-bool paxos_is_drained(const struct paxos_core *core, uint32_t seat, uint64_t since_ms);
+bool paxos_is_drained(const struct paxos_core *core, uint32_t member, uint64_t since_ms);
 
 /* chain(slot) from chain(slot-1). Pure. */
 struct paxos_digest paxos_chain_next(struct paxos_digest previous,

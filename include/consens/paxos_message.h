@@ -52,7 +52,7 @@ struct paxos_entry {
 };
 
 /*
- * The members of the group. A founder's member index (seat) is its position in the sorted list of
+ * The members of the group. A founder's member index is its position in the sorted list of
  * their names; a later member takes a vacant one. The member is the data directory with this
  * incarnation (G1). Node numbers are never reused: a founder has index + 1, later members have
  * larger numbers.
@@ -62,7 +62,7 @@ struct paxos_config {
     uint32_t epoch;             // 1 once formed
     uint32_t member_count;      // the highest index in use, plus one
     uint32_t started;           // 1 once START is durable; no voting before that (C8)
-    uint32_t is_guest;          // 1: this node is a learner and does not vote (M1)
+    uint32_t is_joining;        // 1: this node is a learner and does not vote (M1)
     uint32_t node[PAXOS_MEMBERS_MAX];  // by member index
     uint32_t named[PAXOS_MEMBERS_MAX]; // 0; in old data, the appointing round (Z19)
     struct paxos_id incarnation[PAXOS_MEMBERS_MAX]; // by member index
@@ -116,7 +116,7 @@ enum paxos_message_type {
     PAXOS_PREPARE_MEMBERS, // a PREPARE of release 0.10.0; only received
     PAXOS_MEMBERS,         // shows which directory replies at an address (Z6)
     PAXOS_OFFER,           // the slots of a FETCH remain only in a snapshot (S6)
-    PAXOS_ROSTER,          // the sender's Config, or its application to join (Z5)
+    PAXOS_CONFIG,          // the sender's Config, or its application to join (Z5)
     PAXOS_CHANGE,          // asks the leader to change a member (Z6)
     PAXOS_CHANGE_REPLY,
     PAXOS_MESSAGE_TYPES,
@@ -141,7 +141,7 @@ struct paxos_hello_reply {
     uint64_t about_boot;         // echo of the Hello
     uint64_t about_nonce;        // echo of the Hello
     struct paxos_watermark seen; // highest seen of `about`, before this Hello
-    uint64_t twin_nonce;         // of a second live process with that boot (G4), or 0
+    uint64_t clone_nonce;        // of a second live process with that boot (G4), or 0
     struct paxos_id known_incarnation; // of `about`, as far as the author knows (G2)
 };
 
@@ -150,20 +150,20 @@ struct paxos_form { // FORM, FORM_REPLY and START
     uint64_t nonce; // of the process that sent FORM, echoed in FORM_REPLY
 };
 
-enum paxos_trouble { // why a member cannot be relied on to store writes (Z12)
-    PAXOS_TROUBLE_NONE = 0,
+enum paxos_problem { // why a member cannot be relied on to store writes (Z12)
+    PAXOS_PROBLEM_NONE = 0,
     // A member reports these of itself.
-    PAXOS_TROUBLE_SMALL,     // the state exceeds its limit (S9)
-    PAXOS_TROUBLE_FULL,      // its disk (W6)
-    PAXOS_TROUBLE_REPAIRING, // its state machine waits for lost data (P4, S7)
-    PAXOS_TROUBLE_SNAPSHOT,  // its log cannot continue without one (S6)
-    PAXOS_TROUBLE_STOPPING,
+    PAXOS_PROBLEM_SMALL,     // the state exceeds its limit (S9)
+    PAXOS_PROBLEM_FULL,      // its disk (W6)
+    PAXOS_PROBLEM_REPAIRING, // its state machine waits for lost data (P4, S7)
+    PAXOS_PROBLEM_SNAPSHOT,  // its log cannot continue without one (S6)
+    PAXOS_PROBLEM_STOPPING,
     // The others find these. A member reports STUCK, too, if its sync is (E10).
-    PAXOS_TROUBLE_STUCK = 7, // its log lacks decided slots and does not grow
-    PAXOS_TROUBLE_LAGGING,   // its log grows, but is seconds behind
-    PAXOS_TROUBLE_ABSTAINS,  // it has lost slots (P5) or has no leader's log yet (M1)
-    PAXOS_TROUBLE_STARTING,  // (G2)
-    PAXOS_TROUBLE_DOWN,
+    PAXOS_PROBLEM_STUCK = 7, // its log lacks decided slots and does not grow
+    PAXOS_PROBLEM_LAGGING,   // its log grows, but is seconds behind
+    PAXOS_PROBLEM_ABSTAINS,  // it has lost slots (P5) or has no leader's log yet (M1)
+    PAXOS_PROBLEM_STARTING,  // (G2)
+    PAXOS_PROBLEM_DOWN,
 };
 
 struct paxos_heartbeat_reply {
@@ -176,10 +176,10 @@ struct paxos_heartbeat_reply {
     struct paxos_digest decided_chain; // chain(decided)
     uint64_t block;
     uint32_t happy;
-    uint32_t gated;
-    uint32_t disk_us;  // median of recent syncs; UINT32_MAX: unfit as successor (E6)
+    uint32_t recovering;
+    uint32_t disk_us;  // median of recent syncs; UINT32_MAX: unfit as transferee (E6)
     uint32_t abstains; // 1: has lost slots (P5) or is a learner (M1)
-    uint32_t trouble;  // enum paxos_trouble
+    uint32_t problem;  // enum paxos_problem
     uint32_t unused;
 };
 
@@ -191,7 +191,7 @@ struct paxos_prepare {
 };
 
 struct paxos_members {
-    struct paxos_config config; // is_guest: no Config lists the sender yet (M1)
+    struct paxos_config config; // is_joining: no Config lists the sender yet (M1)
     uint64_t asks;              // not 0: the receiver echoes it in `answers`
     uint64_t answers;           // 0: not a reply
 };
@@ -208,8 +208,8 @@ enum paxos_ticket {        // of a learner that starts as etcd, and needs an ent
     PAXOS_TICKET_NAME_TAKEN,
 };
 
-struct paxos_roster {
-    struct paxos_config config; // is_guest: the sender applies for the index `from`
+struct paxos_config_message {
+    struct paxos_config config; // is_joining: the sender applies for the index `from`
     uint64_t name;              // digest of the sender's
     uint32_t answering;         // mask: members that reply to the sender's heartbeats
     uint32_t is_settled; // 1: a quorum has accepted the ballot, and still has a leader
@@ -241,7 +241,7 @@ struct paxos_change { // CHANGE and CHANGE_REPLY, under the leader's ballot
     uint32_t kind;    // enum paxos_change_kind
     uint32_t verdict; // enum paxos_verdict
     uint32_t about;   // member index
-    uint32_t trouble; // of `about`
+    uint32_t problem; // of `about`
 };
 
 struct paxos_promise {
@@ -369,7 +369,7 @@ struct paxos_message {
             uint32_t target;
         } handover;
         struct paxos_members members;
-        struct paxos_roster roster;
+        struct paxos_config_message config_message;
         struct paxos_change change;
         struct paxos_offer offer; // `ballot` is that of the FETCH
     };

@@ -216,7 +216,8 @@ int members_compare_names(const void *left, const void *right)
     return strcmp(left_node->name, right_node->name);
 }
 
-// A node that CONSENS_NODES omits stays last. Only seat 0 begins a cluster (C8), so it never does.
+// A node that CONSENS_NODES omits stays last. Only member 0 begins a cluster (C8), so it never
+// does.
 static void sort_nodes(struct settings *settings)
 {
     const struct settings_node own = settings->nodes[settings->node_index];
@@ -387,9 +388,9 @@ static void list_names(const struct settings *settings, struct error *error)
     }
 }
 
-static bool choose_seat(const struct settings_source *source,
-                        struct settings *settings,
-                        struct error *out_error)
+static bool choose_index(const struct settings_source *source,
+                         struct settings *settings,
+                         struct error *out_error)
 {
     char machine_name[SETTINGS_TEXT_BYTES];
     machine_read_name(machine_name);
@@ -579,7 +580,7 @@ bool members_from_file(const struct settings_source *source,
         return check_own(source, settings, out_error);
     }
     if (!check_pairs(source, settings, out_error) ||
-        !choose_seat(source, settings, out_error) ||
+        !choose_index(source, settings, out_error) ||
         !members_override_own(source, &written[settings->node_index], settings,
                               out_error)) {
         return false;

@@ -3,7 +3,7 @@
  * sorts it, and finds this node in it.
  *
  * The founders of a cluster must derive the same list in the same order: their indexes in it are
- * their seats. Afterwards the list only gives addresses (start/member_index.h).
+ * their member indexes. Afterwards the list only gives addresses (start/member_index.h).
  *
  * Thread: any.
  */
@@ -95,7 +95,7 @@ void members_advertise(const char *setting, char text[SETTINGS_TEXT_BYTES]);
 /* True if the listener accepts other machines, but the node knows only loopback as its host. */
 bool members_is_nameless(const struct settings_node *node, const char *listener);
 
-/* For qsort() on struct settings_node. The order of the names is that of the seats. */
+/* For qsort() on struct settings_node. The order of the names is that of the member indexes. */
 int members_compare_names(const void *left, const void *right);
 
 #endif

@@ -64,7 +64,7 @@ struct settings {
     char realm[SETTINGS_TEXT_BYTES]; // "": none
     bool is_insecure;                // other machines may connect without a credential
     uint32_t node_count;             // 1..SETTINGS_NODES_MAX
-    uint32_t node_index; // this node, < node_count. It is the seat only of a founder
+    uint32_t node_index; // this node, < node_count. Only a founder has it as its index
     struct settings_node
         nodes[SETTINGS_NODES_MAX];    // sorted bytewise by name; see is_unlisted
     struct settings_node own_written; // this node before its host names were resolved

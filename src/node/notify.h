@@ -16,7 +16,7 @@
 #define NOTIFY_BUSY "EXTEND_TIMEOUT_USEC=30000000"
 /* Ready needs no quorum: the first node of a cluster would wait for the others. */
 #define NOTIFY_READY "READY=1\nSTATUS=Running"
-/* During a takeover it needs all members, so that a rolling swap stops at its first node. */
+/* During a takeover it needs all members, so that a rolling migration stops at its first node. */
 #define NOTIFY_WAITING "STATUS=Waiting for the other members"
 /* A copied or joining member first waits for its vote, for a limited time (readiness.c). */
 #define NOTIFY_NO_VOTE  "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Waiting for its vote"

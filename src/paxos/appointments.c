@@ -6,7 +6,7 @@
  * therefore list different founders, and quorums of two such Configs need not intersect.
  */
 
-bool appointments_admit(const struct paxos_core *core, uint32_t seat)
+bool appointments_admit(const struct paxos_core *core, uint32_t member)
 {
     const struct paxos_config *own = &core->config;
     uint32_t appointed = 0;
@@ -14,8 +14,8 @@ bool appointments_admit(const struct paxos_core *core, uint32_t seat)
         appointed |= own->named[index];
     }
     // Of two different Configs, at least one has an appointment. A learner has no vote to misuse.
-    return appointed == 0 || own->generation > 0 || own->is_guest != 0 ||
-           core->peers[seat].has_same_founders;
+    return appointed == 0 || own->generation > 0 || own->is_joining != 0 ||
+           core->peers[member].has_same_founders;
 }
 
 /* True if this directory and the sender's cannot work together in their present roles. */
@@ -23,26 +23,26 @@ static bool is_conflict(const struct paxos_core *core,
                         const struct paxos_message *message)
 {
     const struct paxos_config *own = &core->config;
-    const struct paxos_config *config = &message->roster.config;
-    uint32_t seat = core->settings.seat;
-    if (own->is_guest != 0 || id_is_none(own->cluster_id)) {
+    const struct paxos_config *config = &message->config_message.config;
+    uint32_t member = core->settings.member_index;
+    if (own->is_joining != 0 || id_is_none(own->cluster_id)) {
         // This directory is appointed, but no AcceptSync would bring it that Config (Z1).
-        return config->generation == 0 && config->named[seat] != 0 &&
-               config_lists(config, seat, core->settings.incarnation);
+        return config->generation == 0 && config->named[member] != 0 &&
+               config_lists(config, member, core->settings.incarnation);
     }
     // A single founder never made an appointment, and a replaced directory stops no member.
     return own->member_count > 1 && id_equal(own->cluster_id, config->cluster_id) &&
-           (message->roster.is_settled != 0 ||
+           (message->config_message.is_settled != 0 ||
             config_lists(own, message->from, message->from_incarnation));
 }
 
 bool appointments_receive(struct paxos_core *core, const struct paxos_message *message)
 {
-    const struct paxos_roster *roster = &message->roster;
+    const struct paxos_config_message *config_message = &message->config_message;
     if (core->config.generation > 0) {
         return false;
     }
-    bool is_same = config_complete(core).founders == roster->config.founders;
+    bool is_same = config_complete(core).founders == config_message->config.founders;
     if (config_lists(known_members_at(core, message->from), message->from,
                      message->from_incarnation)) {
         core->peers[message->from].has_same_founders = is_same;
@@ -52,21 +52,21 @@ bool appointments_receive(struct paxos_core *core, const struct paxos_message *m
         !is_conflict(core, message)) {
         return false;
     }
-    if (roster->is_settled != 0) {
+    if (config_message->is_settled != 0) {
         // The cluster works, and admits this node as a learner (M1).
         core_halt(core, PAXOS_HALT_AMNESIA, message->from);
-    } else if (core->roster.conflict_until_ms == 0) {
+    } else if (core->exchange.conflict_until_ms == 0) {
         // Meanwhile the sender hears of the conflict too, or a quorum elects a leader.
-        core->roster.conflict_until_ms = core->now_ms + MEMBER_SILENT_MS;
-        core->roster.conflict_seat = message->from;
+        core->exchange.conflict_until_ms = core->now_ms + MEMBER_SILENT_MS;
+        core->exchange.conflict_index = message->from;
     }
     return true;
 }
 
 void appointments_tick(struct paxos_core *core)
 {
-    uint64_t until_ms = core->roster.conflict_until_ms;
+    uint64_t until_ms = core->exchange.conflict_until_ms;
     if (until_ms != 0 && core->now_ms >= until_ms && !core->has_synced) {
-        core_halt(core, PAXOS_HALT_APPOINTMENT, core->roster.conflict_seat);
+        core_halt(core, PAXOS_HALT_APPOINTMENT, core->exchange.conflict_index);
     }
 }

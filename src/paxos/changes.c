@@ -4,13 +4,13 @@
 
 /*
  * The leader's side of changing members (Z3, Z4, Z6). A settled leader changes one member by taking
- * a new ballot with a wish; proposer.c grants or drops it at the end of phase 1.
+ * a new ballot with a pending change; proposer.c makes or drops it at the end of phase 1.
  */
 
 bool changes_is_settled(const struct paxos_core *core)
 {
     return core->role == PAXOS_LEADER &&
-           ballot_equal(core->roster.settled, core->proposer.ballot);
+           ballot_equal(core->exchange.settled, core->proposer.ballot);
 }
 
 bool paxos_is_settled(const struct paxos_core *core)
@@ -25,14 +25,14 @@ void changes_maybe_settle(struct paxos_core *core)
     }
     CHECK(core->role == PAXOS_LEADER);
     // Decided slots prove nothing here: a new leader inherits them (Z4).
-    uint32_t acked = 1u << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        acked |= (uint32_t)core->peers[seat].has_acked << seat;
+    uint32_t acked = 1u << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        acked |= (uint32_t)core->peers[member].has_acked << member;
     }
     if (!quorum_accepts(paxos_config_voters(&core->config), acked)) {
         return;
     }
-    core->roster.settled = core->proposer.ballot;
+    core->exchange.settled = core->proposer.ballot;
     core->proposer.settled_ms = core->now_ms;
     if (core->config.generation > 0) {
         config_exchange_send(core, known_members_peers(core) | core->proposer.departed);
@@ -41,9 +41,9 @@ void changes_maybe_settle(struct paxos_core *core)
 
 static bool may_change(const struct paxos_core *core)
 {
-    return changes_is_settled(core) && core->proposer.handover_target == NO_SEAT &&
+    return changes_is_settled(core) && core->proposer.handover_target == NO_MEMBER &&
            !core->election.is_resigning && core->election.is_happy &&
-           core->now_ms >= core->roster.change_again_ms &&
+           core->now_ms >= core->exchange.change_again_ms &&
            core->effects->persist.kind == PAXOS_PERSIST_NONE;
 }
 
@@ -58,14 +58,14 @@ static void begin(struct paxos_core *core, const struct paxos_config *next)
     CHECK(mask_count(paxos_config_voters(&core->config) ^ paxos_config_voters(next)) <=
           1);
     CHECK(next->generation == core->config.generation + 1);
-    struct wish wish = {.parent = core->proposer.ballot, .config = *next};
+    struct pending_change pending = {.parent = core->proposer.ballot, .config = *next};
     if (core->config.generation == 0) {
-        wish.config = config_complete(core);
-        wish.config.generation = 1;
+        pending.config = config_complete(core);
+        pending.config.generation = 1;
     }
-    if (paxos_config_is_valid(next) && paxos_config_is_valid(&wish.config)) {
+    if (paxos_config_is_valid(next) && paxos_config_is_valid(&pending.config)) {
         proposer_take_over(core);
-        core->proposer.wish = wish;
+        core->proposer.pending_change = pending;
     }
 }
 
@@ -75,27 +75,27 @@ static void begin(struct paxos_core *core, const struct paxos_config *next)
 static uint32_t find_working(const struct paxos_core *core)
 {
     uint32_t working = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        working |= (uint32_t)member_health_is_voting(core, seat) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        working |= (uint32_t)member_health_is_voting(core, member) << member;
     }
     return working & paxos_config_voters(&core->config);
 }
 
 static uint32_t lowest(uint32_t mask)
 {
-    uint32_t seat = 0;
-    while (seat < NO_SEAT && !mask_has(mask, seat)) {
-        seat++;
+    uint32_t member = 0;
+    while (member < NO_MEMBER && !mask_has(mask, member)) {
+        member++;
     }
-    return seat;
+    return member;
 }
 
-/* True if the member follows this ballot, lacks less than a window, and has no trouble. */
-static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
+/* True if the member follows this ballot, lacks less than a window, and has no health problem. */
+static bool has_caught_up(const struct paxos_core *core, uint32_t member)
 {
-    const struct peer *peer = &core->peers[seat];
+    const struct peer *peer = &core->peers[member];
     const struct slot_log *log = &core->log;
-    return member_health_of(core, seat) == MEMBER_HEALTH_WHOLE && peer->is_streaming &&
+    return member_health_of(core, member) == MEMBER_HEALTH_WHOLE && peer->is_streaming &&
            peer->has_acked && peer->acked >= log->base &&
            log->length - peer->acked <= core->settings.window_entries &&
            log_bytes_between(log, peer->acked, log->length) <=
@@ -106,19 +106,19 @@ static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
  * Mask of the working voters that this member does not hear. They matter only if its vote enlarges
  * the quorum: the next election may then need it.
  */
-static uint32_t find_unreached(const struct paxos_core *core, uint32_t seat)
+static uint32_t find_unreached(const struct paxos_core *core, uint32_t member)
 {
     uint32_t count = mask_count(paxos_config_voters(&core->config));
     bool enlarges = paxos_quorum_accept(count + 1) > paxos_quorum_accept(count);
-    return enlarges ? find_working(core) & ~core->peers[seat].answering : 0;
+    return enlarges ? find_working(core) & ~core->peers[member].answering : 0;
 }
 
-static void promote(struct paxos_core *core, uint32_t seat)
+static void promote(struct paxos_core *core, uint32_t member)
 {
     struct paxos_config next = config_complete(core);
     next.generation++;
-    next.learners &= ~(1u << seat);
-    next.replicas &= ~(1u << seat);
+    next.learners &= ~(1u << member);
+    next.replicas &= ~(1u << member);
     begin(core, &next);
 }
 
@@ -129,78 +129,81 @@ static void promote(struct paxos_core *core, uint32_t seat)
  * Only an empty directory with --join gets a vacant one: a stale one would undo its own removal.
  */
 static bool
-is_available(const struct paxos_core *core, uint32_t seat, uint64_t name, bool joins)
+is_available(const struct paxos_core *core, uint32_t member, uint64_t name, bool joins)
 {
     const struct paxos_config config = config_complete(core);
     uint32_t named = paxos_config_find(&config, name);
-    if (named == NO_SEAT) {
-        return joins && !mask_has(paxos_config_members(&config), seat);
+    if (named == NO_MEMBER) {
+        return joins && !mask_has(paxos_config_members(&config), member);
     }
-    return named == seat && seat != core->settings.seat &&
-           core->now_ms >= core->peers[seat].heard_ms + MEMBER_SILENT_MS;
+    return named == member && member != core->settings.member_index &&
+           core->now_ms >= core->peers[member].heard_ms + MEMBER_SILENT_MS;
 }
 
 /* True if this directory has just replied at the address of the index. */
-static bool is_reached(const struct paxos_core *core, uint32_t seat, struct paxos_id who)
+static bool
+is_reached(const struct paxos_core *core, uint32_t member, struct paxos_id who)
 {
-    const struct peer *peer = &core->peers[seat];
-    return id_equal(peer->guest, who) &&
-           core->now_ms <= peer->guest_heard_ms + ANSWER_FRESH_MS;
+    const struct peer *peer = &core->peers[member];
+    return id_equal(peer->learner, who) &&
+           core->now_ms <= peer->learner_heard_ms + ANSWER_FRESH_MS;
 }
 
 void changes_note_applicant(struct paxos_core *core, const struct paxos_message *message)
 {
-    const struct paxos_roster *roster = &message->roster;
-    uint32_t seat = message->from;
+    const struct paxos_config_message *config_message = &message->config_message;
+    uint32_t member = message->from;
     struct paxos_id who = message->from_incarnation;
-    bool may_join = roster->joins != 0 && id_is_none(roster->config.cluster_id);
-    if (core->role != PAXOS_LEADER || !is_available(core, seat, roster->name, may_join) ||
-        config_lists(&core->config, seat, who)) {
+    bool may_join =
+        config_message->joins != 0 && id_is_none(config_message->config.cluster_id);
+    if (core->role != PAXOS_LEADER ||
+        !is_available(core, member, config_message->name, may_join) ||
+        config_lists(&core->config, member, who)) {
         return;
     }
-    if (roster->ticket != PAXOS_TICKET_NONE) {
+    if (config_message->ticket != PAXOS_TICKET_NONE) {
         return; // it lacks an entry in the member table (Z15)
     }
     // Of two applicants for one index, each gets some time to be reached.
-    struct applicant *applicant = &core->peers[seat].applicant;
+    struct applicant *applicant = &core->peers[member].applicant;
     bool is_new = !id_equal(applicant->incarnation, who);
-    if (is_new && core->now_ms < applicant->until_ms && !is_reached(core, seat, who) &&
+    if (is_new && core->now_ms < applicant->until_ms && !is_reached(core, member, who) &&
         core->now_ms < applicant->since_ms + MEMBER_SILENT_MS) {
         return;
     }
     // A --replica that was left in must not undo a promotion.
-    bool asks_replica = roster->is_replica != 0 && may_join;
+    bool asks_replica = config_message->is_replica != 0 && may_join;
     *applicant = (struct applicant){
         .incarnation = who,
-        .name = roster->name,
+        .name = config_message->name,
         .since_ms = is_new ? core->now_ms : applicant->since_ms,
         .until_ms = core->now_ms + ANSWER_FRESH_MS,
-        .joins = roster->joins != 0,
+        .joins = config_message->joins != 0,
         .may_join = may_join,
-        .is_replica = asks_replica || mask_has(core->config.replicas, seat),
+        .is_replica = asks_replica || mask_has(core->config.replicas, member),
     };
-    core->seat_count = seat < core->seat_count ? core->seat_count : seat + 1;
-    members_ask(core, seat);
+    core->index_count = member < core->index_count ? core->index_count : member + 1;
+    members_ask(core, member);
 }
 
 /* An applicant never inherits the vote of the member that it replaces (Z3). */
-static bool maybe_admit(struct paxos_core *core, uint32_t seat)
+static bool maybe_admit(struct paxos_core *core, uint32_t member)
 {
-    struct applicant *applicant = &core->peers[seat].applicant;
+    struct applicant *applicant = &core->peers[member].applicant;
     if (core->now_ms >= applicant->until_ms) {
         return false;
     }
-    if (!is_available(core, seat, applicant->name, applicant->may_join)) {
+    if (!is_available(core, member, applicant->name, applicant->may_join)) {
         applicant->until_ms = 0; // the member is back, and gets its messages again
         return false;
     }
-    if (!is_reached(core, seat, applicant->incarnation)) {
+    if (!is_reached(core, member, applicant->incarnation)) {
         return false;
     }
     const struct paxos_config config = config_complete(core);
-    struct paxos_config next = config_without(&config, seat);
-    config_admit(&next, seat, applicant);
-    CHECK(!mask_has(paxos_config_voters(&next), seat));
+    struct paxos_config next = config_without(&config, member);
+    config_admit(&next, member, applicant);
+    CHECK(!mask_has(paxos_config_voters(&next), member));
     begin(core, &next);
     return core->role != PAXOS_LEADER;
 }
@@ -209,12 +212,13 @@ static bool maybe_admit(struct paxos_core *core, uint32_t seat)
 static void maybe_promote(struct paxos_core *core)
 {
     uint32_t ready = 0;
-    uint32_t acked = 1u << core->settings.seat; // this ballot: it has tested their disks
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        acked |= (uint32_t)core->peers[seat].has_acked << seat;
-        bool is_ready = mask_has(core->config.learners, seat) &&
-                        has_caught_up(core, seat) && find_unreached(core, seat) == 0;
-        ready |= (uint32_t)is_ready << seat;
+    // this ballot: it has tested their disks
+    uint32_t acked = 1u << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        acked |= (uint32_t)core->peers[member].has_acked << member;
+        bool is_ready = mask_has(core->config.learners, member) &&
+                        has_caught_up(core, member) && find_unreached(core, member) == 0;
+        ready |= (uint32_t)is_ready << member;
     }
     uint32_t voters = paxos_config_voters(&core->config) | ready;
     if (ready != 0 && paxos_count_tolerated(core, voters, acked) > 0) {
@@ -227,8 +231,8 @@ void changes_tick(struct paxos_core *core)
     if (!may_change(core)) {
         return;
     }
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (maybe_admit(core, seat)) {
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (maybe_admit(core, member)) {
             return;
         }
     }
@@ -237,22 +241,24 @@ void changes_tick(struct paxos_core *core)
 
 /* ---- requests of an administrator ---- */
 
-static bool is_done(const struct paxos_config *config, uint32_t kind, uint32_t seat)
+static bool is_done(const struct paxos_config *config, uint32_t kind, uint32_t member)
 {
-    return kind == PAXOS_CHANGE_REMOVE    ? seat == NO_SEAT
-           : kind == PAXOS_CHANGE_PROMOTE ? mask_has(paxos_config_voters(config), seat)
-                                          : mask_has(config->replicas, seat);
+    return kind == PAXOS_CHANGE_REMOVE    ? member == NO_MEMBER
+           : kind == PAXOS_CHANGE_PROMOTE ? mask_has(paxos_config_voters(config), member)
+                                          : mask_has(config->replicas, member);
 }
 
 /*
  * How fit the quorum must be that remains without this voter: as fit as the voter, so that the
- * worst leaves first. A leader also needs a successor that may lead (E6).
+ * worst leaves first. A leader also needs a transferee that may lead (E6).
  */
-static enum member_health find_needed(const struct paxos_core *core, uint32_t seat)
+static enum member_health find_needed(const struct paxos_core *core, uint32_t member)
 {
-    enum member_health least =
-        seat == core->settings.seat ? MEMBER_HEALTH_LASTING : MEMBER_HEALTH_FOR_NOW;
-    return member_health_of(core, seat) > least ? member_health_of(core, seat) : least;
+    enum member_health least = member == core->settings.member_index
+                                   ? MEMBER_HEALTH_LASTING
+                                   : MEMBER_HEALTH_FOR_NOW;
+    return member_health_of(core, member) > least ? member_health_of(core, member)
+                                                  : least;
 }
 
 static void refuse(const struct paxos_core *core,
@@ -262,7 +268,7 @@ static void refuse(const struct paxos_core *core,
 {
     change->verdict = verdict;
     change->about = about;
-    change->trouble = paxos_trouble_of(core, about);
+    change->problem = paxos_problem_of(core, about);
 }
 
 /*
@@ -270,32 +276,34 @@ static void refuse(const struct paxos_core *core,
  * verdict until the probe shows which members store writes (Z12).
  */
 static bool
-may_promote(struct paxos_core *core, uint32_t seat, struct paxos_change *change)
+may_promote(struct paxos_core *core, uint32_t member, struct paxos_change *change)
 {
-    if (member_health_of(core, seat) == MEMBER_HEALTH_WHOLE &&
-        !mask_has(member_health_probe(core), seat)) {
+    if (member_health_of(core, member) == MEMBER_HEALTH_WHOLE &&
+        !mask_has(member_health_probe(core), member)) {
         return false;
     }
-    if (!has_caught_up(core, seat)) {
-        refuse(core, PAXOS_VERDICT_BEHIND, seat, change);
-    } else if (find_unreached(core, seat) != 0) {
-        refuse(core, PAXOS_VERDICT_UNREACHED, lowest(find_unreached(core, seat)), change);
+    if (!has_caught_up(core, member)) {
+        refuse(core, PAXOS_VERDICT_BEHIND, member, change);
+    } else if (find_unreached(core, member) != 0) {
+        refuse(core, PAXOS_VERDICT_UNREACHED, lowest(find_unreached(core, member)),
+               change);
     }
     return change->verdict == PAXOS_VERDICT_NONE;
 }
 
-static bool may_leave(struct paxos_core *core, uint32_t seat, struct paxos_change *change)
+static bool
+may_leave(struct paxos_core *core, uint32_t member, struct paxos_change *change)
 {
     uint32_t voters = paxos_config_voters(&core->config);
-    uint32_t others = voters & ~(1u << seat);
+    uint32_t others = voters & ~(1u << member);
     uint32_t working = find_working(core);
-    uint32_t fit = member_health_find(core, find_needed(core, seat));
+    uint32_t fit = member_health_find(core, find_needed(core, member));
     if (others == voters) {
         return true;
     }
     if (others == 0) {
-        refuse(core, PAXOS_VERDICT_LAST, seat, change);
-    } else if (mask_has(working, seat) && working != voters) {
+        refuse(core, PAXOS_VERDICT_LAST, member, change);
+    } else if (mask_has(working, member) && working != voters) {
         refuse(core, PAXOS_VERDICT_DOWN, lowest(voters & ~working), change);
     } else if (!quorum_accepts(others, fit)) {
         refuse(core, PAXOS_VERDICT_DOWN, lowest(others & ~fit), change);
@@ -304,20 +312,20 @@ static bool may_leave(struct paxos_core *core, uint32_t seat, struct paxos_chang
            quorum_accepts(others, fit & member_health_probe(core));
 }
 
-static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t seat)
+static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t member)
 {
     struct paxos_config next = config_complete(core);
     if (kind == PAXOS_CHANGE_PROMOTE) {
-        promote(core, seat);
-    } else if (seat == core->settings.seat) {
+        promote(core, member);
+    } else if (member == core->settings.member_index) {
         leader_step_aside(core); // the request is repeated to the next leader
     } else if (kind == PAXOS_CHANGE_REMOVE) {
-        next = config_without(&next, seat);
+        next = config_without(&next, member);
         begin(core, &next);
     } else {
         next.generation++;
-        next.learners &= ~(1u << seat);
-        next.replicas |= 1u << seat;
+        next.learners &= ~(1u << member);
+        next.replicas |= 1u << member;
         begin(core, &next);
     }
 }
@@ -344,22 +352,22 @@ judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request
         return change;
     }
     const struct paxos_config config = config_complete(core);
-    uint32_t seat = paxos_config_find(&config, change.name);
-    if (is_done(&config, change.kind, seat)) {
+    uint32_t member = paxos_config_find(&config, change.name);
+    if (is_done(&config, change.kind, member)) {
         change.verdict = PAXOS_VERDICT_DONE;
         return change;
     }
     bool is_safe = false;
-    if (seat == NO_SEAT) {
+    if (member == NO_MEMBER) {
         change.verdict = PAXOS_VERDICT_UNKNOWN;
     } else if (change.kind == PAXOS_CHANGE_PROMOTE) {
-        is_safe = may_promote(core, seat, &change);
+        is_safe = may_promote(core, member, &change);
     } else {
-        is_safe = may_leave(core, seat, &change);
+        is_safe = may_leave(core, member, &change);
     }
     if (change.verdict == PAXOS_VERDICT_NONE) {
         if (is_safe && may_change(core)) {
-            carry_out(core, change.kind, seat);
+            carry_out(core, change.kind, member);
         }
     } else if (is_ballot_young(core)) {
         change.verdict = PAXOS_VERDICT_NONE; // members still catch up with the ballot
@@ -373,7 +381,7 @@ static bool is_sound(const struct paxos_change *change)
 {
     return change->id != 0 && change->kind >= PAXOS_CHANGE_REMOVE &&
            change->kind <= PAXOS_CHANGE_DEMOTE &&
-           change->verdict <= PAXOS_VERDICT_UNREACHED && change->about < NO_SEAT;
+           change->verdict <= PAXOS_VERDICT_UNREACHED && change->about < NO_MEMBER;
 }
 
 static void answer(struct paxos_core *core, struct paxos_change change)
@@ -385,13 +393,13 @@ static void answer(struct paxos_core *core, struct paxos_change change)
 
 void changes_request(struct paxos_core *core, const struct paxos_change *change)
 {
-    uint32_t leader = core_seat_of(core, core->election.leader);
+    uint32_t leader = core_member_of(core, core->election.leader);
     if (!is_sound(change)) {
         return;
     }
     if (core->role == PAXOS_LEADER) {
-        answer(core, judge(core, core->settings.seat, change));
-    } else if (leader != NO_SEAT && leader != core->settings.seat) {
+        answer(core, judge(core, core->settings.member_index, change));
+    } else if (leader != NO_MEMBER && leader != core->settings.member_index) {
         struct paxos_message *message = core_send_now(core, PAXOS_CHANGE, leader);
         message->ballot = core->election.leader;
         message->change = *change;

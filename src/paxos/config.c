@@ -14,32 +14,32 @@ uint32_t paxos_config_voters(const struct paxos_config *config)
 
 uint32_t paxos_config_find(const struct paxos_config *config, uint64_t name)
 {
-    for (uint32_t seat = 0; seat < config->member_count; seat++) {
-        if (config->name[seat] == name && name != 0) {
-            return seat;
+    for (uint32_t member = 0; member < config->member_count; member++) {
+        if (config->name[member] == name && name != 0) {
+            return member;
         }
     }
-    return NO_SEAT;
+    return NO_MEMBER;
 }
 
 bool config_lists(const struct paxos_config *config,
-                  uint32_t seat,
+                  uint32_t member,
                   struct paxos_id incarnation)
 {
-    return mask_has(paxos_config_members(config), seat) &&
-           id_equal(config->incarnation[seat], incarnation);
+    return mask_has(paxos_config_members(config), member) &&
+           id_equal(config->incarnation[member], incarnation);
 }
 
 /* A member has all its fields and shares none with an earlier one. A vacant index has none. */
-static bool is_seat_valid(const struct paxos_config *config, uint32_t seat)
+static bool is_index_valid(const struct paxos_config *config, uint32_t member)
 {
-    bool is_member = mask_has(paxos_config_members(config), seat);
-    bool is_valid = (config->node[seat] != 0) == is_member &&
-                    (config->name[seat] != 0) == is_member &&
-                    id_is_none(config->incarnation[seat]) != is_member;
-    for (uint32_t other = 0; other < seat && is_member; other++) {
-        is_valid = is_valid && config->node[other] != config->node[seat] &&
-                   config->name[other] != config->name[seat];
+    bool is_member = mask_has(paxos_config_members(config), member);
+    bool is_valid = (config->node[member] != 0) == is_member &&
+                    (config->name[member] != 0) == is_member &&
+                    id_is_none(config->incarnation[member]) != is_member;
+    for (uint32_t other = 0; other < member && is_member; other++) {
+        is_valid = is_valid && config->node[other] != config->node[member] &&
+                   config->name[other] != config->name[member];
     }
     return is_valid;
 }
@@ -55,8 +55,8 @@ bool paxos_config_is_valid(const struct paxos_config *config)
     bool is_valid = (without_vote & ~paxos_config_members(config)) == 0 &&
                     (config->learners & config->replicas) == 0 &&
                     paxos_config_voters(config) != 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        is_valid = is_valid && is_seat_valid(config, seat);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        is_valid = is_valid && is_index_valid(config, member);
     }
     return is_valid;
 }
@@ -64,10 +64,11 @@ bool paxos_config_is_valid(const struct paxos_config *config)
 struct paxos_config config_complete(const struct paxos_core *core)
 {
     struct paxos_config config = core->config;
-    for (uint32_t seat = 0; seat < config.member_count && config.generation == 0;
-         seat++) {
-        config.name[seat] = core->settings.names[seat];
-        config.founders ^= config.incarnation[seat].high ^ config.incarnation[seat].low;
+    for (uint32_t member = 0; member < config.member_count && config.generation == 0;
+         member++) {
+        config.name[member] = core->settings.names[member];
+        config.founders ^=
+            config.incarnation[member].high ^ config.incarnation[member].low;
     }
     return config;
 }
@@ -88,26 +89,26 @@ static void set_members(struct paxos_config *config, uint32_t members)
     config->replicas &= members;
 }
 
-struct paxos_config config_without(const struct paxos_config *config, uint32_t seat)
+struct paxos_config config_without(const struct paxos_config *config, uint32_t member)
 {
     struct paxos_config next = *config;
     next.generation++;
-    next.node[seat] = next.named[seat] = 0;
-    next.name[seat] = 0;
-    next.incarnation[seat] = (struct paxos_id){0};
-    set_members(&next, paxos_config_members(config) & ~(1u << seat));
+    next.node[member] = next.named[member] = 0;
+    next.name[member] = 0;
+    next.incarnation[member] = (struct paxos_id){0};
+    set_members(&next, paxos_config_members(config) & ~(1u << member));
     return next;
 }
 
 void config_admit(struct paxos_config *config,
-                  uint32_t seat,
+                  uint32_t member,
                   const struct applicant *applicant)
 {
-    CHECK(!mask_has(paxos_config_members(config), seat));
-    config->node[seat] = config_node_of(applicant->incarnation);
-    config->name[seat] = applicant->name;
-    config->incarnation[seat] = applicant->incarnation;
-    set_members(config, paxos_config_members(config) | 1u << seat);
-    config->replicas |= (uint32_t)applicant->is_replica << seat;
-    config->learners |= (uint32_t)!applicant->is_replica << seat;
+    CHECK(!mask_has(paxos_config_members(config), member));
+    config->node[member] = config_node_of(applicant->incarnation);
+    config->name[member] = applicant->name;
+    config->incarnation[member] = applicant->incarnation;
+    set_members(config, paxos_config_members(config) | 1u << member);
+    config->replicas |= (uint32_t)applicant->is_replica << member;
+    config->learners |= (uint32_t)!applicant->is_replica << member;
 }

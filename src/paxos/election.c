@@ -32,8 +32,8 @@ bool election_is_eligible(const struct paxos_core *core)
 /* Follows the largest ballot that a node claims as its own (E1). */
 static void follow_largest(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         if (peer->has_replied && peer->reply.my_ballot.round > 0 &&
             peer->reply.my_ballot.epoch == core->config.epoch &&
             ballot_less(core->election.leader, peer->reply.my_ballot)) {
@@ -52,8 +52,8 @@ static void return_to_promised(struct paxos_core *core)
 {
     struct election *election = &core->election;
     bool is_led = false;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         if (peer->has_replied && ballot_equal(peer->reply.my_ballot, election->leader)) {
             return;
         }
@@ -89,12 +89,12 @@ static bool is_phase_one_stalled(const struct paxos_core *core)
     CHECK(proposer->progress_ms <= core->now_ms);
     uint64_t waited_ms = core->now_ms - proposer->progress_ms;
     if (proposer->phase == PHASE_FETCH &&
-        !mask_has(election_heard(core), proposer->best_seat)) {
+        !mask_has(election_heard(core), proposer->best_member)) {
         return waited_ms >= core->settings.stall_ms; // no disk explains this wait
     }
     return waited_ms >= paxos_stall_ms(core) && !must_await_entries(core, waited_ms) &&
            (sync_times_is_late(core) ||
-            waited_ms >= paxos_member_stall_ms(core, core->settings.seat));
+            waited_ms >= paxos_member_stall_ms(core, core->settings.member_index));
 }
 
 /* A leader or preparing node is happy while a quorum supports its ballot (E2). */
@@ -102,13 +102,13 @@ static bool is_candidate_happy(const struct paxos_core *core)
 {
     CHECK(is_candidate(core));
     CHECK(ballot_equal(core->election.my_ballot, core->proposer.ballot));
-    uint32_t support = 1u << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
-        bool supports = peer->has_replied && !peer->reply.gated &&
+    uint32_t support = 1u << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
+        bool supports = peer->has_replied && !peer->reply.recovering &&
                         !ballot_less(core->election.my_ballot, peer->reply.leader) &&
                         !ballot_less(core->election.my_ballot, peer->reply.promised);
-        support |= (uint32_t)supports << seat;
+        support |= (uint32_t)supports << member;
     }
     uint32_t voters = known_members_voters(core);
     return core->role == PAXOS_LEADER ? quorum_accepts(voters, support)
@@ -121,8 +121,8 @@ static bool is_follower_happy(const struct paxos_core *core)
     if (ballot_less(core->election.leader, core->promised)) {
         return false;
     }
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         if (peer->has_replied && peer->reply.happy &&
             ballot_equal(peer->reply.my_ballot, core->election.leader)) {
             return true;
@@ -158,15 +158,16 @@ static void judge_happiness(struct paxos_core *core)
 static uint32_t count_yielded_rounds(const struct paxos_core *core)
 {
     uint32_t rounds = 0;
-    for (uint32_t seat = core->settings.seat + 1; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
-        if (peer->has_replied && !peer->reply.gated &&
+    for (uint32_t member = core->settings.member_index + 1; member < core->index_count;
+         member++) {
+        const struct peer *peer = &core->peers[member];
+        if (peer->has_replied && !peer->reply.recovering &&
             peer->reply.disk_us != UINT32_MAX &&
-            mask_has(known_members_voters(core), seat)) {
+            mask_has(known_members_voters(core), member)) {
             rounds += HEAD_START_ROUNDS;
         }
     }
-    return sync_times_is_slow(core, core->settings.seat) ? rounds : 0;
+    return sync_times_is_slow(core, core->settings.member_index) ? rounds : 0;
 }
 
 /*
@@ -189,16 +190,16 @@ static bool should_take_over(const struct paxos_core *core)
     if (!is_due || !election_is_eligible(core)) {
         return false;
     }
-    uint32_t unhappy = 1u << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    uint32_t unhappy = 1u << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         if (!peer->has_replied) {
             continue;
         }
         if (peer->reply.happy) {
             return false;
         }
-        unhappy |= (uint32_t)!peer->reply.gated << seat;
+        unhappy |= (uint32_t)!peer->reply.recovering << member;
     }
     return quorum_promises(core, known_members_voters(core), unhappy);
 }
@@ -315,9 +316,9 @@ static void judge_quiet(struct paxos_core *core, uint32_t length_ms)
         election->idle_length = core->log.length;
     }
     uint32_t happy = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
-        happy |= (uint32_t)(peer->has_replied && peer->reply.happy) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
+        happy |= (uint32_t)(peer->has_replied && peer->reply.happy) << member;
     }
     election->is_quiet = election->is_quiet && election->is_happy &&
                          happy == known_members_peers(core) &&
@@ -341,10 +342,10 @@ static uint32_t find_skipped(const struct paxos_core *core, uint32_t length_ms)
         return 0;
     }
     uint32_t followers =
-        known_members_peers(core) & ~(1u << core_seat_of(core, election->leader));
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (mask_has(followers, seat) &&
-            core->peers[seat].reply.decided != core->log.length) {
+        known_members_peers(core) & ~(1u << core_member_of(core, election->leader));
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (mask_has(followers, member) &&
+            core->peers[member].reply.decided != core->log.length) {
             return 0;
         }
     }
@@ -372,11 +373,12 @@ static void start_round(struct paxos_core *core)
     election->round += has_had_round(election) ? 1 : 1 + (core->settings.nonce >> 32);
     election->round_began_ms = core->now_ms;
     election->asked_all_ms = skipped == 0 ? core->now_ms : election->asked_all_ms;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        core->peers[seat].has_replied = mask_has(skipped, seat);
-        if (mask_has(known_members_peers(core) & ~skipped, seat)) {
-            core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round = election->round;
-            round_trips_begin_round(core, seat);
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        core->peers[member].has_replied = mask_has(skipped, member);
+        if (mask_has(known_members_peers(core) & ~skipped, member)) {
+            core_send_now(core, PAXOS_HEARTBEAT, member)->heartbeat.round =
+                election->round;
+            round_trips_begin_round(core, member);
         }
     }
     note_own_lead(core); // a single node needs no reply
@@ -388,8 +390,8 @@ static void start_round(struct paxos_core *core)
  */
 static uint32_t find_least_wait_ms(const struct paxos_core *core, uint32_t replied)
 {
-    uint32_t leader = core_seat_of(core, core->election.leader);
-    bool has_enough = (leader == NO_SEAT || mask_has(replied, leader)) &&
+    uint32_t leader = core_member_of(core, core->election.leader);
+    bool has_enough = (leader == NO_MEMBER || mask_has(replied, leader)) &&
                       quorum_accepts(known_members_voters(core), replied);
     uint32_t long_ms = core->settings.patience_min_ms;
     uint32_t short_ms = TIMERS_PATIENCE_BEATS * core->settings.heartbeat_ms;
@@ -399,9 +401,9 @@ static uint32_t find_least_wait_ms(const struct paxos_core *core, uint32_t repli
 /* The deadline of this round's wait for peers that are heard but slow to reply (E9). */
 static uint64_t find_patience_ms(const struct paxos_core *core)
 {
-    uint32_t replied = 1u << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        replied |= (uint32_t)core->peers[seat].has_replied << seat;
+    uint32_t replied = 1u << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        replied |= (uint32_t)core->peers[member].has_replied << member;
     }
     uint32_t missing = election_heard(core) & ~replied;
     uint32_t wait_ms = round_trips_wait_ms(core, missing);
@@ -460,9 +462,9 @@ void election_receive_heartbeat(struct paxos_core *core,
     reply->decided_chain = log_chain_at(&core->log, decided);
     reply->block = core->disk.block;
     reply->abstains = members_abstains(core);
-    reply->gated = core->role < PAXOS_FOLLOWER || reply->abstains;
-    reply->trouble = member_health_own_trouble(core);
-    reply->happy = election->is_happy && !reply->gated;
+    reply->recovering = core->role < PAXOS_FOLLOWER || reply->abstains;
+    reply->problem = member_health_own_problem(core);
+    reply->happy = election->is_happy && !reply->recovering;
     reply->disk_us = sync_times_present_us(&core->disk);
     // This node is unfit to succeed a leader (E6).
     if (election->is_resigning || core->is_behind || core->pull.slot != 0 ||
@@ -493,12 +495,12 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     struct paxos_watermark shown = {.boot = message->boot,
                                     .block = reply->block,
                                     .promised = reply->promised};
-    gate_note(core, message->from, shown);
+    startup_check_note(core, message->from, shown);
     compare_decided(core, message);
     round_trips_note_reply(core, message->from, reply->round);
     sync_times_note_report(core, message->from, reply->disk_us);
     election->heard_now |= 1u << message->from;
-    election->heard_now |= (uint32_t)!reply->gated << (HEARD_VOTERS + message->from);
+    election->heard_now |= (uint32_t)!reply->recovering << (HEARD_VOTERS + message->from);
     if (reply->round != election->round) {
         return; // a reply to an older round does not count for this one
     }
@@ -508,7 +510,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     if (election->is_overtime) {
         election->round_end_ms = core->now_ms; // it may be the last missing reply
     }
-    if (message->from == core_seat_of(core, election->leader)) {
+    if (message->from == core_member_of(core, election->leader)) {
         note_told(core, reply->decided);
     }
     acceptor_anticipate(core, message->from);
@@ -516,12 +518,12 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     note_own_lead(core);
 }
 
-void election_peer_lost(struct paxos_core *core, uint32_t seat)
+void election_peer_lost(struct paxos_core *core, uint32_t member)
 {
     struct election *election = &core->election;
-    round_trips_note_closed(core, seat);
-    if (core->role < PAXOS_FOLLOWER || seat != core_seat_of(core, election->leader) ||
-        seat == core->settings.seat || election->fast_rounds > 0) {
+    round_trips_note_closed(core, member);
+    if (core->role < PAXOS_FOLLOWER || member != core_member_of(core, election->leader) ||
+        member == core->settings.member_index || election->fast_rounds > 0) {
         return;
     }
     // Only a hint, so no step is skipped: the next rounds are shorter, and one starts now.

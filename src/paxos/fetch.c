@@ -5,7 +5,7 @@
 static void send_fetch(struct paxos_core *core, cs_slot after, cs_slot last)
 {
     struct fetch *fetch = &core->fetch;
-    struct paxos_message *message = core_send_now(core, PAXOS_FETCH, fetch->seat);
+    struct paxos_message *message = core_send_now(core, PAXOS_FETCH, fetch->member_index);
     message->fetch.first = after + 1;
     message->fetch.last = last;
     fetch->sent_ms = core->now_ms;
@@ -87,11 +87,11 @@ bool fetch_is_under_way(struct paxos_core *core)
     const struct fetch *fetch = &core->fetch;
     cs_slot last = fetch->asked != 0 ? fetch->asked : fetch->goal;
     return fetch->is_active && !fetch->is_waiting && core->log.decided < last &&
-           !round_trips_is_overdue(core, fetch->seat,
+           !round_trips_is_overdue(core, fetch->member_index,
                                    fetch->sent_ms + core->settings.resend_ms);
 }
 
-void fetch_start(struct paxos_core *core, uint32_t seat, cs_slot goal)
+void fetch_start(struct paxos_core *core, uint32_t member, cs_slot goal)
 {
     struct fetch *fetch = &core->fetch;
     if (core->role == PAXOS_PREPARING || core->role == PAXOS_LEADER ||
@@ -100,11 +100,11 @@ void fetch_start(struct paxos_core *core, uint32_t seat, cs_slot goal)
         return;
     }
     if (fetch->is_active ||
-        fetch->seat != seat) { // otherwise keep the pace of the last fetch
+        fetch->member_index != member) { // otherwise keep the pace of the last fetch
         fetch->streak = fetch->piece_entries = 0;
     }
     fetch->is_active = true;
-    fetch->seat = seat;
+    fetch->member_index = member;
     fetch->goal = goal;
     fetch->asked = 0;
     fetch_more(core);
@@ -234,10 +234,10 @@ bool fetch_install(struct paxos_core *core,
     return true;
 }
 
-void fetch_go_on(struct paxos_core *core, uint32_t seat)
+void fetch_go_on(struct paxos_core *core, uint32_t member)
 {
     struct fetch *fetch = &core->fetch;
-    if (fetch->is_active && fetch->seat == seat) {
+    if (fetch->is_active && fetch->member_index == member) {
         if (core->log.decided < fetch->goal) {
             fetch_more(core);
             return;
@@ -245,11 +245,11 @@ void fetch_go_on(struct paxos_core *core, uint32_t seat)
         fetch->is_active = false;
     }
     // This node has caught up, and can follow the leader's stream.
-    uint32_t leader = core_seat_of(core, core->promised);
+    uint32_t leader = core_member_of(core, core->promised);
     bool is_in_stream =
         core->stream.id != 0 && ballot_equal(core->accepted, core->promised);
-    if (core->role == PAXOS_FOLLOWER && leader != NO_SEAT && !is_in_stream &&
-        leader != core->settings.seat) {
+    if (core->role == PAXOS_FOLLOWER && leader != NO_MEMBER && !is_in_stream &&
+        leader != core->settings.member_index) {
         core->stream.asked_ms = 0;
         acceptor_ask_prepare(core, leader);
     }
@@ -279,15 +279,16 @@ void fetch_receive_entries(struct paxos_core *core, const struct paxos_message *
 /* The peer with the highest decided slot in this round's replies, if above this node's. */
 static uint32_t furthest_peer(const struct paxos_core *core)
 {
-    uint32_t best = NO_SEAT;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    uint32_t best = NO_MEMBER;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         // A new learner may have joined with entries that a cluster of clones has decided (G7).
         bool is_checked =
-            mask_has(known_members_voters(core), seat) || peer->reply.abstains == 0;
+            mask_has(known_members_voters(core), member) || peer->reply.abstains == 0;
         if (peer->has_replied && is_checked && peer->reply.decided > core->log.decided &&
-            (best == NO_SEAT || peer->reply.decided > core->peers[best].reply.decided)) {
-            best = seat;
+            (best == NO_MEMBER ||
+             peer->reply.decided > core->peers[best].reply.decided)) {
+            best = member;
         }
     }
     return best;
@@ -307,14 +308,14 @@ void fetch_tick(struct paxos_core *core)
     // After a large entry, the news that it is decided may wait behind the next one.
     cs_slot progress = core->log.decided + core->log.length;
     bool is_behind =
-        best != NO_SEAT && progress == election->lag_progress && !is_promising;
+        best != NO_MEMBER && progress == election->lag_progress && !is_promising;
     election->lag_rounds = is_behind ? election->lag_rounds + 1 : 0;
     election->lag_progress = progress;
     if (election->lag_rounds == 1) {
         election->lag_since_ms = core->now_ms;
     }
-    uint32_t leader = core_seat_of(core, core->promised);
-    bool may_come = election->lag_rounds > 0 && leader != NO_SEAT &&
+    uint32_t leader = core_member_of(core, core->promised);
+    bool may_come = election->lag_rounds > 0 && leader != NO_MEMBER &&
                     core->peers[leader].has_replied &&
                     !round_trips_is_overdue(core, leader, election->lag_since_ms);
     if (election->lag_rounds >= 2 && !may_come) {

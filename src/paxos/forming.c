@@ -15,17 +15,19 @@ static bool awaits_restore(const struct paxos_core *core)
 
 struct paxos_id forming_shown_id(const struct paxos_core *core)
 {
-    if (!core->config_is_durable && awaits_restore(core) && core->config.is_guest == 0) {
+    if (!core->config_is_durable && awaits_restore(core) &&
+        core->config.is_joining == 0) {
         return PAXOS_ORIGIN_AWAITED; // no other empty directory meets this one (C11)
     }
     return core->config_is_durable ? core->config.cluster_id : core->settings.origin;
 }
 
-struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat)
+struct paxos_peer_status paxos_peer_status_of(const struct paxos_core *core,
+                                              uint32_t member)
 {
-    struct paxos_sight sight = core->peers[seat].sight;
-    sight.learner_ms = core->peers[seat].guest_heard_ms;
-    return sight;
+    struct paxos_peer_status status = core->peers[member].status;
+    status.learner_ms = core->peers[member].learner_heard_ms;
+    return status;
 }
 
 static bool has_config(const struct paxos_core *core)
@@ -50,8 +52,8 @@ static void persist_config(struct paxos_core *core)
 
 static bool all_have_met(const struct paxos_core *core)
 {
-    for (uint32_t seat = 1; seat < core->settings.member_count; seat++) {
-        if (!core->peers[seat].has_met) {
+    for (uint32_t member = 1; member < core->settings.member_count; member++) {
+        if (!core->peers[member].has_met) {
             return false;
         }
     }
@@ -60,8 +62,8 @@ static bool all_have_met(const struct paxos_core *core)
 
 static bool all_have_formed(const struct paxos_core *core)
 {
-    for (uint32_t seat = 1; seat < core->settings.member_count; seat++) {
-        if (!core->peers[seat].has_formed) {
+    for (uint32_t member = 1; member < core->settings.member_count; member++) {
+        if (!core->peers[member].has_formed) {
             return false;
         }
     }
@@ -71,17 +73,17 @@ static bool all_have_formed(const struct paxos_core *core)
 static void draw_config(struct paxos_core *core)
 {
     // Only member 0 creates a cluster's Config, and only once (C8).
-    CHECK(core->settings.seat == 0);
+    CHECK(core->settings.member_index == 0);
     CHECK(!has_config(core));
     struct paxos_config *config = &core->config;
     config->cluster_id = core->settings.fresh_cluster_id;
     config->epoch = 1;
     config->member_count = core->settings.member_count;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        config->node[seat] = seat + 1;
-        config->incarnation[seat] = seat == core->settings.seat
-                                        ? core->settings.incarnation
-                                        : core->peers[seat].met_incarnation;
+    for (uint32_t member = 0; member < core->settings.member_count; member++) {
+        config->node[member] = member + 1;
+        config->incarnation[member] = member == core->settings.member_index
+                                          ? core->settings.incarnation
+                                          : core->peers[member].met_incarnation;
     }
     config->started = core->settings.member_count == 1;
     persist_config(core);
@@ -89,9 +91,9 @@ static void draw_config(struct paxos_core *core)
 
 static void send_form(struct paxos_core *core)
 {
-    for (uint32_t seat = 1; seat < core->settings.member_count; seat++) {
-        if (!core->peers[seat].has_formed) {
-            struct paxos_message *message = core_send_now(core, PAXOS_FORM, seat);
+    for (uint32_t member = 1; member < core->settings.member_count; member++) {
+        if (!core->peers[member].has_formed) {
+            struct paxos_message *message = core_send_now(core, PAXOS_FORM, member);
             message->form.config = core->config;
             message->form.nonce = core->settings.nonce;
         }
@@ -102,8 +104,8 @@ void forming_tick(struct paxos_core *core)
 {
     bool is_quiet = core->config_token <= core->durable_token &&
                     core->effects->persist.kind == PAXOS_PERSIST_NONE;
-    if (core->settings.seat != 0 || core->is_start_durable || !is_quiet ||
-        core->config.is_guest != 0) {
+    if (core->settings.member_index != 0 || core->is_start_durable || !is_quiet ||
+        core->config.is_joining != 0) {
         return;
     }
     if (!has_config(core)) {
@@ -120,20 +122,21 @@ void forming_tick(struct paxos_core *core)
 
 void forming_resend(struct paxos_core *core)
 {
-    if (core->settings.seat == 0 && core->config_is_durable && !core->is_start_durable) {
+    if (core->settings.member_index == 0 && core->config_is_durable &&
+        !core->is_start_durable) {
         send_form(core);
     }
 }
 
 /* True if Config lists this directory at its index, or if it is a learner: any index will do. */
-static bool is_seat_own(const struct paxos_settings *settings,
-                        const struct paxos_config *config)
+static bool is_index_own(const struct paxos_settings *settings,
+                         const struct paxos_config *config)
 {
-    uint32_t seat = settings->seat;
-    bool is_first = config->named[seat] == 0; // only old data has an appointment (Z19)
-    return config->is_guest != 0 ||
-           (id_equal(config->incarnation[seat], settings->incarnation) &&
-            (!is_first || config->node[seat] == seat + 1));
+    uint32_t member = settings->member_index;
+    bool is_first = config->named[member] == 0; // only old data has an appointment (Z19)
+    return config->is_joining != 0 ||
+           (id_equal(config->incarnation[member], settings->incarnation) &&
+            (!is_first || config->node[member] == member + 1));
 }
 
 bool paxos_config_fits(const struct paxos_settings *settings,
@@ -141,18 +144,19 @@ bool paxos_config_fits(const struct paxos_settings *settings,
 {
     if (config->generation > 0) {
         return paxos_config_is_valid(config) &&
-               (config->is_guest != 0 ||
-                config_lists(config, settings->seat, settings->incarnation));
+               (config->is_joining != 0 ||
+                config_lists(config, settings->member_index, settings->incarnation));
     }
     return !id_is_none(config->cluster_id) && config->epoch == 1 &&
            config->member_count == settings->member_count &&
-           is_seat_own(settings, config);
+           is_index_own(settings, config);
 }
 
 /* Notifies member 0 once Config is durable here. */
 static void answer_form(struct paxos_core *core)
 {
-    if (core->settings.seat != 0 && core->config_is_durable && core->form_nonce != 0) {
+    if (core->settings.member_index != 0 && core->config_is_durable &&
+        core->form_nonce != 0) {
         struct paxos_message *reply = core_send_now(core, PAXOS_FORM_REPLY, 0);
         reply->form.config = core->config;
         reply->form.nonce = core->form_nonce;
@@ -182,7 +186,7 @@ void forming_receive_form(struct paxos_core *core, const struct paxos_message *m
 void forming_receive_form_reply(struct paxos_core *core,
                                 const struct paxos_message *message)
 {
-    if (core->settings.seat != 0 || !has_config(core) ||
+    if (core->settings.member_index != 0 || !has_config(core) ||
         message->form.nonce != core->settings.nonce ||
         !same_config(&core->config, &message->form.config) ||
         !id_equal(message->from_incarnation, core->config.incarnation[message->from])) {
@@ -195,11 +199,11 @@ void forming_receive_form_reply(struct paxos_core *core,
 void forming_receive_start(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_config *config = &message->form.config;
-    uint32_t seat = core->settings.seat;
+    uint32_t member = core->settings.member_index;
     // Only this node's index is compared: other members may have been replaced (Z6).
     if (core->config.started != 0 || !core->config_is_durable || config->started == 0 ||
         !id_equal(config->cluster_id, core->config.cluster_id) ||
-        !id_equal(config->incarnation[seat], core->settings.incarnation)) {
+        !id_equal(config->incarnation[member], core->settings.incarnation)) {
         return;
     }
     core->config.started = 1;
@@ -212,16 +216,17 @@ static void open_for_votes(struct paxos_core *core)
     CHECK(core->config_is_durable);
     CHECK(core->config.started != 0);
     core->is_start_durable = true;
-    core->role = gate_is_needed(core) ? PAXOS_GATED : PAXOS_FOLLOWER;
+    core->role = startup_check_is_needed(core) ? PAXOS_RECOVERING : PAXOS_FOLLOWER;
     core->election.my_ballot.epoch = core->config.epoch;
     core->election.leader.epoch = core->config.epoch;
     core->election.round_end_ms = core->now_ms;
     core->election.fast_rounds = FAST_ROUNDS; // there is no leader yet to wait for
     core->next_hello_ms = core->now_ms;
     core_trace(core, PAXOS_TRACE_STARTED, 0, core->promised, 0);
-    for (uint32_t seat = 1;
-         core->settings.seat == 0 && seat < core->settings.member_count; seat++) {
-        forming_answer_hello(core, seat);
+    for (uint32_t member = 1;
+         core->settings.member_index == 0 && member < core->settings.member_count;
+         member++) {
+        forming_answer_hello(core, member);
     }
 }
 
@@ -242,11 +247,11 @@ void forming_persisted(struct paxos_core *core)
     }
 }
 
-void forming_answer_hello(struct paxos_core *core, uint32_t seat)
+void forming_answer_hello(struct paxos_core *core, uint32_t member)
 {
     // A member that missed START sends Hello. Any member that has START may resend it.
     if (core->is_start_durable) {
-        struct paxos_message *message = core_send_now(core, PAXOS_START, seat);
+        struct paxos_message *message = core_send_now(core, PAXOS_START, member);
         message->form.config = core->config;
         message->form.nonce = core->settings.nonce;
     }

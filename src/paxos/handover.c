@@ -1,7 +1,7 @@
 #include "paxos/core.h"
 #include "paxos/timers.h"
 
-/* When a leader resigns (E6), and how it hands over to its successor (E8). */
+/* When a leader resigns (E6), and how it hands over to its transferee (E8). */
 
 /*
  * Delays the next handover, twice as long each time, after one has failed: no node took over, or
@@ -28,25 +28,25 @@ void leader_end_handover(struct paxos_core *core)
 }
 
 /* True if the peer may lead and has acknowledged the log up to this slot. */
-static bool is_fit(const struct paxos_core *core, uint32_t seat, cs_slot slot)
+static bool is_fit(const struct paxos_core *core, uint32_t member, cs_slot slot)
 {
-    const struct peer *peer = &core->peers[seat];
+    const struct peer *peer = &core->peers[member];
     uint32_t heard = core->election.heard_now | core->election.heard_last;
-    return seat != core->settings.seat && peer->is_streaming && peer->has_acked &&
-           peer->acked >= slot && (heard >> seat & 1u) != 0 &&
+    return member != core->settings.member_index && peer->is_streaming &&
+           peer->has_acked && peer->acked >= slot && (heard >> member & 1u) != 0 &&
            peer->reply.disk_us != UINT32_MAX &&
-           mask_has(known_members_voters(core), seat);
+           mask_has(known_members_voters(core), member);
 }
 
-/* The peer with the fastest disk among those that have all decided slots, or NO_SEAT. */
-static uint32_t best_heir(const struct paxos_core *core)
+/* The peer with the fastest disk among those that have all decided slots, or NO_MEMBER. */
+static uint32_t best_transferee(const struct paxos_core *core)
 {
-    uint32_t best = NO_SEAT;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (is_fit(core, seat, core->log.decided) &&
-            (best == NO_SEAT ||
-             core->peers[seat].reply.disk_us < core->peers[best].reply.disk_us)) {
-            best = seat;
+    uint32_t best = NO_MEMBER;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (is_fit(core, member, core->log.decided) &&
+            (best == NO_MEMBER ||
+             core->peers[member].reply.disk_us < core->peers[best].reply.disk_us)) {
+            best = member;
         }
     }
     return best;
@@ -56,8 +56,8 @@ static void start_handover(struct paxos_core *core, uint32_t target)
 {
     struct proposer *proposer = &core->proposer;
     // One handover runs at a time, to another voter (E8).
-    CHECK(proposer->handover_target == NO_SEAT);
-    CHECK(target != core->settings.seat);
+    CHECK(proposer->handover_target == NO_MEMBER);
+    CHECK(target != core->settings.member_index);
     CHECK(mask_has(known_members_voters(core), target));
     proposer->handover_target = target;
     proposer->handover_began_ms = core->now_ms;
@@ -113,9 +113,9 @@ static uint64_t find_transfer_ms(const struct paxos_core *core)
 static bool should_give_up(const struct paxos_core *core)
 {
     uint32_t adopting = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
-        adopting |= (uint32_t)(peer->is_streaming && !peer->has_acked) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
+        adopting |= (uint32_t)(peer->is_streaming && !peer->has_acked) << member;
     }
     bool is_patient = (adopting & known_members_voters(core) & election_heard(core)) != 0;
     uint32_t doublings = is_patient ? count_stall_doublings(core) : 0;
@@ -125,41 +125,42 @@ static bool should_give_up(const struct paxos_core *core)
 static void maybe_resign(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
-    uint32_t heir = best_heir(core);
-    if (heir == NO_SEAT || proposer->handover_target != NO_SEAT) {
-        return; // without a successor the leader stays (E6)
+    uint32_t transferee = best_transferee(core);
+    if (transferee == NO_MEMBER || proposer->handover_target != NO_MEMBER) {
+        return; // without a transferee the leader stays (E6)
     }
     if (!core->election.is_happy && !core->election.is_resigning) {
-        return; // the successor could unseat the majority's new leader (E6)
+        return; // the transferee could depose the majority's new leader (E6)
     }
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have free space.
     bool is_burdened =
-        (core->disk.is_full || sync_times_is_outrun(core, heir)) && !is_pausing;
-    // A successor that lacks the stalled slot could take over only once the stall has ended.
-    bool gives_up = core->peers[heir].acked > core->log.decided && should_give_up(core);
+        (core->disk.is_full || sync_times_is_outrun(core, transferee)) && !is_pausing;
+    // A transferee that lacks the stalled slot could take over only once the stall has ended.
+    bool gives_up =
+        core->peers[transferee].acked > core->log.decided && should_give_up(core);
     if (gives_up) {
         note_given_up(core);
     }
     if (gives_up || is_burdened || core->election.is_resigning) {
         core->election.cool_until_ms = core->now_ms + COOL_DOWN_MS;
-        start_handover(core, heir);
+        start_handover(core, transferee);
     }
 }
 
-/* Asks the successor to take over once it has the whole log, for up to the stall time (E8). */
+/* Asks the transferee to take over once it has the whole log, for up to the stall time (E8). */
 void handover_continue(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
     uint32_t target = proposer->handover_target;
-    if (target == NO_SEAT) {
+    if (target == NO_MEMBER) {
         return;
     }
     CHECK(core->role == PAXOS_LEADER); // a handover ends with the leadership
     if (core->now_ms >=
         proposer->handover_began_ms + paxos_member_stall_ms(core, target)) {
         handover_pause(core);
-        proposer->handover_target = NO_SEAT;
+        proposer->handover_target = NO_MEMBER;
         return;
     }
     if (core->peers[target].acked == core->log.length &&
@@ -181,44 +182,44 @@ void leader_resign(struct paxos_core *core)
 }
 
 /*
- * A client has chosen this successor. Under load slower followers always lack some decided slots,
+ * A client has chosen this transferee. Under load slower followers always lack some decided slots,
  * so it may lag by one window: it catches up while the leader proposes nothing (E8).
  */
-static void hand_over_to(struct paxos_core *core, uint32_t heir)
+static void hand_over_to(struct paxos_core *core, uint32_t transferee)
 {
     cs_slot length = core->log.length;
     uint64_t window = core->settings.window_entries;
-    bool is_free = core->proposer.handover_target == NO_SEAT &&
+    bool is_free = core->proposer.handover_target == NO_MEMBER &&
                    core->now_ms >= core->election.handover_again_ms;
-    if (is_free && mask_has(member_health_probe(core), heir) &&
-        is_fit(core, heir, length > window ? length - window : 0)) {
-        start_handover(core, heir);
+    if (is_free && mask_has(member_health_probe(core), transferee) &&
+        is_fit(core, transferee, length > window ? length - window : 0)) {
+        start_handover(core, transferee);
         handover_continue(core);
     }
 }
 
 void leader_step_aside(struct paxos_core *core)
 {
-    uint32_t heir = best_heir(core);
-    if (heir != NO_SEAT) {
-        hand_over_to(core, heir);
+    uint32_t transferee = best_transferee(core);
+    if (transferee != NO_MEMBER) {
+        hand_over_to(core, transferee);
     }
 }
 
-void leader_hand_over(struct paxos_core *core, uint32_t heir)
+void leader_hand_over(struct paxos_core *core, uint32_t transferee)
 {
-    uint32_t leader = core_seat_of(core, core->election.leader);
-    if (heir >= core->seat_count) {
+    uint32_t leader = core_member_of(core, core->election.leader);
+    if (transferee >= core->index_count) {
         return;
     }
     if (core->role == PAXOS_LEADER) {
-        hand_over_to(core, heir);
-    } else if (core->role == PAXOS_FOLLOWER && leader != NO_SEAT && leader != heir &&
-               leader != core->settings.seat) {
+        hand_over_to(core, transferee);
+    } else if (core->role == PAXOS_FOLLOWER && leader != NO_MEMBER &&
+               leader != transferee && leader != core->settings.member_index) {
         // The leader treats a Handover with another node as target as a request.
         struct paxos_message *message = core_send_now(core, PAXOS_HANDOVER, leader);
         message->ballot = core->election.leader;
-        message->handover.target = heir;
+        message->handover.target = transferee;
     }
 }
 
@@ -231,8 +232,8 @@ void leader_receive_handover(struct paxos_core *core, const struct paxos_message
     }
     bool is_leaders = core->role == PAXOS_FOLLOWER &&
                       ballot_equal(message->ballot, core->promised) &&
-                      core_seat_of(core, message->ballot) == message->from &&
-                      message->handover.target == core->settings.seat;
+                      core_member_of(core, message->ballot) == message->from &&
+                      message->handover.target == core->settings.member_index;
     if (is_leaders && election_is_eligible(core) &&
         core->effects->persist.kind == PAXOS_PERSIST_NONE) {
         proposer_take_over(core);

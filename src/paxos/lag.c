@@ -22,14 +22,14 @@ void lag_note_replies(struct paxos_core *core)
     if (core->role != PAXOS_FOLLOWER || !reads_can_confirm(core, core->promised)) {
         return; // it may lack the slots of earlier ballots (I5), and know other voters
     }
-    uint32_t counted = 1u << core->settings.seat;
+    uint32_t counted = 1u << core->settings.member_index;
     cs_slot slot = core->log.length;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         bool is_new = peer->has_replied && peer->reply.round == core->election.round;
-        if (is_new && !peer->reply.gated &&
+        if (is_new && !peer->reply.recovering &&
             !ballot_less(core->promised, peer->reply.promised)) {
-            counted |= 1u << seat;
+            counted |= 1u << member;
             slot = larger(slot, peer->reply.durable);
         }
     }

@@ -304,9 +304,9 @@ bool core_install_staged(struct paxos_core *core, struct paxos_ballot ballot)
     }
     core->accepted = ballot;
     known_members_install(core, &staging->config);
-    if (core->config.is_guest != 0) {
-        core->config.is_guest = 0; // promoted to member by this record (M4)
-        core_trace(core, PAXOS_TRACE_MEMBER, core->settings.seat, ballot,
+    if (core->config.is_joining != 0) {
+        core->config.is_joining = 0; // promoted to member by this record (M4)
+        core_trace(core, PAXOS_TRACE_MEMBER, core->settings.member_index, ballot,
                    core->log.length);
     }
     core->has_synced = true;

@@ -72,10 +72,10 @@ void log_time_note_skipped(struct paxos_core *core)
 {
     struct log_clock *clock = &core->proposer.clock;
     uint64_t heard_ms = core->now_ms;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (mask_has(known_members_peers(core), seat) &&
-            core->peers[seat].heard_ms < heard_ms) {
-            heard_ms = core->peers[seat].heard_ms;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (mask_has(known_members_peers(core), member) &&
+            core->peers[member].heard_ms < heard_ms) {
+            heard_ms = core->peers[member].heard_ms;
         }
     }
     if (core->now_ms <= clock->runs_until_ms) {

@@ -8,10 +8,10 @@
 
 #include <consens/paxos.h>
 
-/* A set of members is a bit mask by seat. */
-static inline bool mask_has(uint32_t mask, uint32_t seat)
+/* A set of members is a bit mask of their indexes. */
+static inline bool mask_has(uint32_t mask, uint32_t member)
 {
-    return (mask >> seat & 1u) != 0;
+    return (mask >> member & 1u) != 0;
 }
 
 uint32_t mask_count(uint32_t mask);
@@ -41,14 +41,14 @@ static inline bool id_is_awaited(struct paxos_id id)
 }
 
 struct paxos_member {
-    uint64_t heard_ms; // the member's last message, or this node's startup
-    uint64_t boot;     // the highest that it has shown
-    bool is_guest;     // the last reply at its address came from a learner (M1)
-    bool is_known;     // the fields below are set; for peers, from the last heartbeat
-    bool is_gated;     // it does not vote: it is recovering, or it abstains
-    bool abstains;     // it has lost slots (P5) or is a learner (M1)
-    uint32_t level;    // the highest that its release supports (K3); 0 until it is heard
-    bool is_answering; // it replied to a heartbeat within the stall time
+    uint64_t heard_ms;  // the member's last message, or this node's startup
+    uint64_t boot;      // the highest that it has shown
+    bool is_joining;    // the last reply at its address came from a learner (M1)
+    bool is_known;      // the fields below are set; for peers, from the last heartbeat
+    bool is_recovering; // it does not vote: it is recovering, or it abstains
+    bool abstains;      // it has lost slots (P5) or is a learner (M1)
+    uint32_t level;     // the highest that its release supports (K3); 0 until it is heard
+    bool is_answering;  // it replied to a heartbeat within the stall time
     uint32_t round_trip_ms; // of heartbeats (E9)
     cs_slot durable;        // length of its log on disk
     cs_slot decided;        // as far as it knew
@@ -59,15 +59,15 @@ struct paxos_member {
 };
 
 /* Also works for this node's own index. */
-struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat);
+struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t member_index);
 
 /* The mask of the members that respond to this one's heartbeats; a peer's as it last said, or 0. */
-uint32_t paxos_answering_of(const struct paxos_core *core, uint32_t seat);
+uint32_t paxos_answering_of(const struct paxos_core *core, uint32_t member);
 
 /* The data directory that last replied at a peer's address, member or not. Informational. */
-struct paxos_sight {
+struct paxos_peer_status {
     bool is_seen;
-    bool is_guest;   // it has no vote in the cluster that it reports
+    bool is_joining; // it has no vote in the cluster that it reports
     bool is_forming; // it has a Config without START (C8); known from MEMBERS only
     bool names_us;   // its Config lists this node's directory
     uint64_t seen_ms;
@@ -76,9 +76,10 @@ struct paxos_sight {
     struct paxos_id cluster_id; // without a Config: its origin (C9), or none
 };
 
-struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat);
+struct paxos_peer_status paxos_peer_status_of(const struct paxos_core *core,
+                                              uint32_t member);
 
-struct paxos_news {             // from the ROSTERs of the last 3 seconds
+struct paxos_news {             // from the Config messages of the last 3 seconds
     struct paxos_id foreign_id; // of another cluster that has replied or called; or none
     bool is_called;             // that cluster has a member with this node's name
     bool has_leader;            // a member of this node's own cluster has a leader
@@ -89,11 +90,16 @@ struct paxos_news {             // from the ROSTERs of the last 3 seconds
 };
 
 struct paxos_news paxos_news_of(const struct paxos_core *core);
-/* The accepted ballot in a peer's ROSTER of the last 3 seconds. Round 0: it has shown none. */
-struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t seat);
+/*
+ * The accepted ballot in a peer's Config message of the last 3 seconds. Round 0: it has shown none.
+ */
+struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t member);
 
-/* False for a ROSTER of a rival (G5), and of a stranger while this node hears a quorum (G7). */
-bool paxos_trusts_roster(const struct paxos_core *core,
+/*
+ * False for a Config message from an unconfirmed process (G5), and from a stranger while this node
+ * hears a quorum (G7).
+ */
+bool paxos_trusts_config(const struct paxos_core *core,
                          const struct paxos_message *message);
 
 /* Another node that a recently heard peer follows happily, or is; PAXOS_MEMBERS_MAX: none. */
@@ -107,8 +113,10 @@ struct paxos_move {   // the conditions for trying another address of a member (
     bool is_minority; // it has no vote, or the voters that do not answer are no quorum
 };
 
-struct paxos_move paxos_move_of(const struct paxos_core *core, uint32_t seat);
-/* True if the sender of this ROSTER hears a quorum, or has a ballot that is unknown here. */
+struct paxos_move paxos_move_of(const struct paxos_core *core, uint32_t member);
+/*
+ * True if the sender of this Config message hears a quorum, or has a ballot that is unknown here.
+ */
 bool paxos_has_other_quorum(const struct paxos_core *core,
                             const struct paxos_message *message);
 

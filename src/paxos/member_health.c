@@ -23,59 +23,60 @@ static_assert(PROBE_KEPT_MS > 2 * TIMERS_ROUND_MAX_MS,
 
 /* ---- this node ---- */
 
-uint32_t member_health_own_trouble(const struct paxos_core *core)
+uint32_t member_health_own_problem(const struct paxos_core *core)
 {
     if (core->election.is_resigning) {
-        return PAXOS_TROUBLE_STOPPING;
+        return PAXOS_PROBLEM_STOPPING;
     }
     if (core->pull.slot != 0) {
-        return PAXOS_TROUBLE_SNAPSHOT;
+        return PAXOS_PROBLEM_SNAPSHOT;
     }
-    return core->disk.is_full          ? PAXOS_TROUBLE_FULL
-           : sync_times_is_stuck(core) ? PAXOS_TROUBLE_STUCK
-           : core->is_behind           ? PAXOS_TROUBLE_REPAIRING
-           : core->is_too_small        ? PAXOS_TROUBLE_SMALL
-                                       : PAXOS_TROUBLE_NONE;
+    return core->disk.is_full          ? PAXOS_PROBLEM_FULL
+           : sync_times_is_stuck(core) ? PAXOS_PROBLEM_STUCK
+           : core->is_behind           ? PAXOS_PROBLEM_REPAIRING
+           : core->is_too_small        ? PAXOS_PROBLEM_SMALL
+                                       : PAXOS_PROBLEM_NONE;
 }
 
 /* ---- the members' logs ---- */
 
-static bool is_gated(const struct paxos_core *core, uint32_t seat)
+static bool is_recovering(const struct paxos_core *core, uint32_t member)
 {
-    return seat == core->settings.seat
+    return member == core->settings.member_index
                ? core->role < PAXOS_FOLLOWER || members_abstains(core)
-               : core->peers[seat].reply.gated != 0;
+               : core->peers[member].reply.recovering != 0;
 }
 
 /* While a round waits for a distant peer (E9) there are no heartbeats, so any message counts. */
-static bool is_running(const struct paxos_core *core, uint32_t seat)
+static bool is_running(const struct paxos_core *core, uint32_t member)
 {
-    const struct peer *peer = &core->peers[seat];
+    const struct peer *peer = &core->peers[member];
     uint64_t until_ms = peer->heard_ms + HELLO_OPEN_MS + core->settings.resend_ms;
-    return seat == core->settings.seat || core->now_ms < peer->link.answers_until_ms ||
+    return member == core->settings.member_index ||
+           core->now_ms < peer->link.answers_until_ms ||
            (core->election.is_overtime && core->now_ms < until_ms);
 }
 
-bool member_health_is_voting(const struct paxos_core *core, uint32_t seat)
+bool member_health_is_voting(const struct paxos_core *core, uint32_t member)
 {
-    return is_running(core, seat) && !is_gated(core, seat);
+    return is_running(core, member) && !is_recovering(core, member);
 }
 
 /* Acks arrive sooner than heartbeats. */
-static cs_slot durable_of(const struct paxos_core *core, uint32_t seat)
+static cs_slot durable_of(const struct paxos_core *core, uint32_t member)
 {
-    const struct peer *peer = &core->peers[seat];
-    if (seat == core->settings.seat) {
+    const struct peer *peer = &core->peers[member];
+    if (member == core->settings.member_index) {
         return core->log.durable;
     }
     return peer->acked > peer->reply.durable ? peer->acked : peer->reply.durable;
 }
 
-static void follow_log(struct paxos_core *core, uint32_t seat)
+static void follow_log(struct paxos_core *core, uint32_t member)
 {
-    struct peer_pace *pace = &core->peers[seat].pace;
-    cs_slot durable = durable_of(core, seat);
-    bool is_excused = !member_health_is_voting(core, seat);
+    struct peer_pace *pace = &core->peers[member].pace;
+    cs_slot durable = durable_of(core, member);
+    bool is_excused = !member_health_is_voting(core, member);
     if (is_excused || durable != pace->durable || durable >= core->log.decided) {
         pace->durable = durable;
         pace->grown_ms = core->now_ms;
@@ -88,85 +89,86 @@ static void follow_log(struct paxos_core *core, uint32_t seat)
 
 void member_health_tick(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        follow_log(core, seat);
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        follow_log(core, member);
     }
 }
 
 static bool is_overdue(const struct paxos_core *core,
-                       uint32_t seat,
+                       uint32_t member,
                        uint64_t since_ms,
                        uint64_t wait_ms)
 {
     return core->now_ms >= since_ms + wait_ms &&
-           core->now_ms >= since_ms + sync_times_excuse_ms(core, seat);
+           core->now_ms >= since_ms + sync_times_excuse_ms(core, member);
 }
 
-static bool is_stuck(const struct paxos_core *core, uint32_t seat)
+static bool is_stuck(const struct paxos_core *core, uint32_t member)
 {
-    const struct peer_pace *pace = &core->peers[seat].pace;
-    return pace->durable < pace->goal && pace->durable == durable_of(core, seat) &&
-           is_overdue(core, seat, pace->grown_ms, STUCK_MS);
+    const struct peer_pace *pace = &core->peers[member].pace;
+    return pace->durable < pace->goal && pace->durable == durable_of(core, member) &&
+           is_overdue(core, member, pace->grown_ms, STUCK_MS);
 }
 
-static bool is_lagging(const struct paxos_core *core, uint32_t seat)
+static bool is_lagging(const struct paxos_core *core, uint32_t member)
 {
-    const struct peer_pace *pace = &core->peers[seat].pace;
-    return durable_of(core, seat) < pace->goal &&
-           is_overdue(core, seat, pace->goal_ms, LAG_MS);
+    const struct peer_pace *pace = &core->peers[member].pace;
+    return durable_of(core, member) < pace->goal &&
+           is_overdue(core, member, pace->goal_ms, LAG_MS);
 }
 
-/* ---- troubles ---- */
+/* ---- health problems ---- */
 
-static uint32_t find_reported(const struct paxos_core *core, uint32_t seat)
+static uint32_t find_reported(const struct paxos_core *core, uint32_t member)
 {
-    return seat == core->settings.seat ? member_health_own_trouble(core)
-                                       : core->peers[seat].reply.trouble;
+    return member == core->settings.member_index ? member_health_own_problem(core)
+                                                 : core->peers[member].reply.problem;
 }
 
-uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat)
+uint32_t paxos_problem_of(const struct paxos_core *core, uint32_t member)
 {
-    bool abstains = seat == core->settings.seat ? members_abstains(core)
-                                                : core->peers[seat].reply.abstains != 0;
-    uint32_t reported = find_reported(core, seat);
-    bool is_mild = reported == PAXOS_TROUBLE_NONE || reported == PAXOS_TROUBLE_SMALL;
-    if (!is_running(core, seat)) {
-        return PAXOS_TROUBLE_DOWN;
+    bool abstains = member == core->settings.member_index
+                        ? members_abstains(core)
+                        : core->peers[member].reply.abstains != 0;
+    uint32_t reported = find_reported(core, member);
+    bool is_mild = reported == PAXOS_PROBLEM_NONE || reported == PAXOS_PROBLEM_SMALL;
+    if (!is_running(core, member)) {
+        return PAXOS_PROBLEM_DOWN;
     }
-    if (is_gated(core, seat) && is_mild) {
-        return abstains ? PAXOS_TROUBLE_ABSTAINS : PAXOS_TROUBLE_STARTING;
+    if (is_recovering(core, member) && is_mild) {
+        return abstains ? PAXOS_PROBLEM_ABSTAINS : PAXOS_PROBLEM_STARTING;
     }
-    return !is_mild                 ? reported
-           : is_stuck(core, seat)   ? PAXOS_TROUBLE_STUCK
-           : is_lagging(core, seat) ? PAXOS_TROUBLE_LAGGING
-                                    : reported;
+    return !is_mild                   ? reported
+           : is_stuck(core, member)   ? PAXOS_PROBLEM_STUCK
+           : is_lagging(core, member) ? PAXOS_PROBLEM_LAGGING
+                                      : reported;
 }
 
-enum member_health member_health_of(const struct paxos_core *core, uint32_t seat)
+enum member_health member_health_of(const struct paxos_core *core, uint32_t member)
 {
-    uint32_t reported = find_reported(core, seat);
-    if (!member_health_is_voting(core, seat) || is_stuck(core, seat) ||
-        is_lagging(core, seat) || reported == PAXOS_TROUBLE_STOPPING ||
-        reported == PAXOS_TROUBLE_SNAPSHOT || reported == PAXOS_TROUBLE_STUCK) {
+    uint32_t reported = find_reported(core, member);
+    if (!member_health_is_voting(core, member) || is_stuck(core, member) ||
+        is_lagging(core, member) || reported == PAXOS_PROBLEM_STOPPING ||
+        reported == PAXOS_PROBLEM_SNAPSHOT || reported == PAXOS_PROBLEM_STUCK) {
         return MEMBER_HEALTH_NONE;
     }
-    return reported == PAXOS_TROUBLE_NONE    ? MEMBER_HEALTH_WHOLE
-           : reported == PAXOS_TROUBLE_SMALL ? MEMBER_HEALTH_LASTING
+    return reported == PAXOS_PROBLEM_NONE    ? MEMBER_HEALTH_WHOLE
+           : reported == PAXOS_PROBLEM_SMALL ? MEMBER_HEALTH_LASTING
                                              : MEMBER_HEALTH_FOR_NOW;
 }
 
-bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot)
+bool paxos_will_apply(const struct paxos_core *core, uint32_t member, cs_slot slot)
 {
-    const struct peer *peer = &core->peers[seat];
+    const struct peer *peer = &core->peers[member];
     return peer->is_streaming && !peer->is_syncing && peer->sent >= slot &&
-           member_health_of(core, seat) >= MEMBER_HEALTH_LASTING;
+           member_health_of(core, member) >= MEMBER_HEALTH_LASTING;
 }
 
 uint32_t member_health_find(const struct paxos_core *core, enum member_health least)
 {
     uint32_t mask = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        mask |= (uint32_t)(member_health_of(core, seat) >= least) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        mask |= (uint32_t)(member_health_of(core, member) >= least) << member;
     }
     return mask;
 }
@@ -179,8 +181,8 @@ uint32_t paxos_fit_members(const struct paxos_core *core)
 uint32_t paxos_stuck_voters(const struct paxos_core *core)
 {
     uint32_t mask = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        mask |= (uint32_t)is_stuck(core, seat) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        mask |= (uint32_t)is_stuck(core, member) << member;
     }
     return mask & known_members_voters(core);
 }
@@ -195,26 +197,26 @@ paxos_count_tolerated(const struct paxos_core *core, uint32_t voters, uint32_t h
 
 /* ---- full and stuck disks ---- */
 
-static bool is_full(const struct paxos_core *core, uint32_t seat)
+static bool is_full(const struct paxos_core *core, uint32_t member)
 {
-    return seat == core->settings.seat
+    return member == core->settings.member_index
                ? core->disk.is_full
-               : core->peers[seat].reply.trouble == PAXOS_TROUBLE_FULL &&
-                     is_running(core, seat);
+               : core->peers[member].reply.problem == PAXOS_PROBLEM_FULL &&
+                     is_running(core, member);
 }
 
 bool paxos_lacks_space(const struct paxos_core *core)
 {
     uint32_t full = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        full |= (uint32_t)is_full(core, seat) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        full |= (uint32_t)is_full(core, member) << member;
     }
     if (full == 0) {
         return false;
     }
     uint32_t running = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        running |= (uint32_t)is_running(core, seat) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        running |= (uint32_t)is_running(core, member) << member;
     }
     uint32_t voters = known_members_voters(core);
     // A full node saves its last space once the running voters depend on it. The others count
@@ -233,7 +235,7 @@ bool paxos_lacks_space(const struct paxos_core *core)
 bool member_health_is_blocked(const struct paxos_core *core)
 {
     return core->disk.is_full || sync_times_is_stuck(core) ||
-           is_stuck(core, core->settings.seat);
+           is_stuck(core, core->settings.member_index);
 }
 
 /* The limits lie below those at which fetching stops (A8), so the requests in flight still end. */
@@ -254,8 +256,8 @@ bool paxos_is_left_behind(const struct paxos_core *core)
     if (!paxos_is_held_by_disk(core)) {
         return false;
     }
-    uint32_t leader = core_seat_of(core, core->election.leader);
-    uint32_t unseen = leader != NO_SEAT ? core->peers[leader].answering : 0;
+    uint32_t leader = core_member_of(core, core->election.leader);
+    uint32_t unseen = leader != NO_MEMBER ? core->peers[leader].answering : 0;
     uint32_t storing = member_health_find(core, MEMBER_HEALTH_FOR_NOW) |
                        (unseen & ~known_members_answering(core));
     return quorum_accepts(known_members_voters(core),
@@ -286,12 +288,13 @@ uint32_t member_health_probe(struct paxos_core *core)
         probe->round = core->election.round + 1;
     }
     probe->until_ms = core->now_ms + PROBE_KEPT_MS;
-    uint32_t passed = (uint32_t)(core->log.durable >= probe->slot) << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+    uint32_t passed = (uint32_t)(core->log.durable >= probe->slot)
+                      << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
         // An older heartbeat may not show yet that the member is stopping or full.
-        const struct peer *peer = &core->peers[seat];
+        const struct peer *peer = &core->peers[member];
         bool has_passed = peer->acked >= probe->slot && peer->reply.round >= probe->round;
-        passed |= (uint32_t)has_passed << seat;
+        passed |= (uint32_t)has_passed << member;
     }
     return passed;
 }

@@ -9,14 +9,17 @@
 
 #include <consens/paxos.h>
 
-/* The member's most telling trouble (enum paxos_trouble). Also works for this node's own index. */
-uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat);
+/*
+ * The member's most telling health problem (enum paxos_problem). Also works for this node's own
+ * index.
+ */
+uint32_t paxos_problem_of(const struct paxos_core *core, uint32_t member);
 
 /*
- * On a leader: true if the member has been sent this decided slot, and has no trouble that could
- * keep it from applying the slot (T6).
+ * On a leader: true if the member has been sent this decided slot, and has no health problem that
+ * could keep it from applying the slot (T6).
  */
-bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot);
+bool paxos_will_apply(const struct paxos_core *core, uint32_t member, cs_slot slot);
 
 /* Mask of the members that store writes and can go on doing so. */
 uint32_t paxos_fit_members(const struct paxos_core *core);

@@ -14,7 +14,7 @@ void paxos_stamp(const struct paxos_core *core,
 {
     memset(out_message, 0, sizeof *out_message);
     out_message->type = type;
-    out_message->from = core->settings.seat;
+    out_message->from = core->settings.member_index;
     out_message->to = to;
     out_message->epoch = core->config.epoch;
     out_message->cluster_id = core->config.cluster_id;
@@ -28,8 +28,8 @@ static struct paxos_message *send_into(struct paxos_core *core,
                                        uint32_t *count,
                                        uint32_t to)
 {
-    CHECK(to < core->seat_count);
-    CHECK(to != core->settings.seat);
+    CHECK(to < core->index_count);
+    CHECK(to != core->settings.member_index);
     if (*count == PAXOS_MESSAGES_MAX) {
         return &core->scratch;
     }
@@ -55,14 +55,14 @@ core_send_after_sync(struct paxos_core *core, uint32_t type, uint32_t to)
     return message;
 }
 
-struct paxos_message *core_reply_roster(struct paxos_core *core, uint32_t to)
+struct paxos_message *core_reply_config(struct paxos_core *core, uint32_t to)
 {
     struct paxos_effects *effects = core->effects;
     struct paxos_message *message = effects->now_count < PAXOS_MESSAGES_MAX
                                         ? &effects->messages_now[effects->now_count++]
                                         : &core->scratch;
-    paxos_stamp(core, PAXOS_ROSTER, to, message);
-    message->roster.is_reply = 1;
+    paxos_stamp(core, PAXOS_CONFIG, to, message);
+    message->config_message.is_reply = 1;
     return message;
 }
 

@@ -41,14 +41,14 @@ void repair_init(struct paxos_core *core, const struct paxos_recovered *recovere
 
 /* ---- requests ---- */
 
-static void send_fetch(struct paxos_core *core, uint32_t seat, cs_slot first)
+static void send_fetch(struct paxos_core *core, uint32_t member, cs_slot first)
 {
     CHECK(core->repair.is_active);
     core->repair.is_waiting = !core_disk_keeps_up(core, core->settings.message_bytes);
     if (core->repair.is_waiting) {
         return;
     }
-    struct paxos_message *message = core_send_now(core, PAXOS_FETCH, seat);
+    struct paxos_message *message = core_send_now(core, PAXOS_FETCH, member);
     message->fetch.first = first;
     message->fetch.last = core->repair.last;
     message->fetch.for_repair = 1;
@@ -59,8 +59,8 @@ static void send_fetch(struct paxos_core *core, uint32_t seat, cs_slot first)
 static uint32_t find_sound(const struct paxos_core *core)
 {
     uint32_t sound = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        sound |= (uint32_t)(core->peers[seat].reply.abstains == 0) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        sound |= (uint32_t)(core->peers[member].reply.abstains == 0) << member;
     }
     return sound & known_members_peers(core);
 }
@@ -86,7 +86,7 @@ static void maybe_halt(struct paxos_core *core)
     }
     if (repair->is_active && search_has_failed(&repair->search, core->now_ms) &&
         !has_part(core) && !can_others_lead) {
-        core_halt(core, PAXOS_HALT_LOST, core->settings.seat);
+        core_halt(core, PAXOS_HALT_LOST, core->settings.member_index);
     }
 }
 
@@ -95,13 +95,13 @@ static void drop_part(struct paxos_core *core)
     if (core->staging.is_active && ballot_is_none(core->staging.ballot)) {
         core->staging.is_active = false;
     }
-    core->repair.part_seats = core->repair.part_lacking = 0;
+    core->repair.part_members = core->repair.part_lacking = 0;
 }
 
 /* No peer can continue the part, so the peers that supplied it have no usable copy. */
 static void give_up_part(struct paxos_core *core)
 {
-    core->repair.search.lacking |= core->repair.part_seats;
+    core->repair.search.lacking |= core->repair.part_members;
     drop_part(core);
 }
 
@@ -133,7 +133,7 @@ static void ask_next(struct paxos_core *core, bool skips_lacking, uint32_t late)
     uint32_t lacking = has_part(core) ? repair->part_lacking : search->lacking;
     uint32_t skipped = skips_lacking ? lacking | late : 0;
     if (search_next(search, peers, lacking, skipped, core->now_ms)) {
-        send_fetch(core, search->seat, first_wanted(core));
+        send_fetch(core, search->member_index, first_wanted(core));
     } else {
         repair->start_asked = 0;
         repair->is_waiting = false;
@@ -145,18 +145,18 @@ void repair_tick(struct paxos_core *core)
     struct repair *repair = &core->repair;
     maybe_halt(core);
     if (!repair->is_active ||
-        !round_trips_is_overdue(core, repair->search.seat,
+        !round_trips_is_overdue(core, repair->search.member_index,
                                 repair->search.asked_ms + core->settings.resend_ms)) {
         return;
     }
     if (!repair->is_traced) {
         repair->is_traced = true;
-        core_trace(core, PAXOS_TRACE_FAULTY, core->settings.seat, core->accepted,
+        core_trace(core, PAXOS_TRACE_FAULTY, core->settings.member_index, core->accepted,
                    core->log.length + 1);
     }
     bool is_stuck =
         has_part(core) && core->now_ms >= repair->part_grew_ms + core->settings.stall_ms;
-    uint32_t givers = is_stuck ? repair->part_seats : 0;
+    uint32_t givers = is_stuck ? repair->part_members : 0;
     if (is_stuck) {
         drop_part(core); // perhaps no peer can complete it: start over
     }
@@ -170,19 +170,19 @@ void repair_persisted(struct paxos_core *core)
     }
 }
 
-static void note_lacking(struct paxos_core *core, uint32_t seat)
+static void note_lacking(struct paxos_core *core, uint32_t member)
 {
-    core->repair.search.lacking |= 1u << seat;
-    if (seat == core->repair.search.seat) {
+    core->repair.search.lacking |= 1u << member;
+    if (member == core->repair.search.member_index) {
         ask_next(core, true, 0);
     }
 }
 
 /* This peer cannot continue the staged part. */
-static void note_part_lacking(struct paxos_core *core, uint32_t seat)
+static void note_part_lacking(struct paxos_core *core, uint32_t member)
 {
-    core->repair.part_lacking |= 1u << seat;
-    if (seat == core->repair.search.seat) {
+    core->repair.part_lacking |= 1u << member;
+    if (member == core->repair.search.member_index) {
         ask_next(core, true, 0);
     }
 }
@@ -231,7 +231,7 @@ static void rejoin(struct paxos_core *core)
         core->log.decided = repair->decided; // the log is as before the damage
     }
     core_trace(core, repair->is_active ? PAXOS_TRACE_REPAIRED : PAXOS_TRACE_WHOLE,
-               repair->search.seat, core->accepted, core->log.length);
+               repair->search.member_index, core->accepted, core->log.length);
 }
 
 /* Slots first .. first + count - 1 are back in the log: persists them and continues. */
@@ -247,11 +247,11 @@ static void finish_piece(struct paxos_core *core, cs_slot first, uint32_t count)
         rejoin(core);
     }
     core_persist(core, PAXOS_PERSIST_REPAIR, first, count);
-    uint32_t leader = core_seat_of(core, core->promised);
+    uint32_t leader = core_member_of(core, core->promised);
     if (repair->is_active) {
         ask_next(core, false, 0);
-    } else if (core->role == PAXOS_FOLLOWER && leader != NO_SEAT &&
-               leader != core->settings.seat) {
+    } else if (core->role == PAXOS_FOLLOWER && leader != NO_MEMBER &&
+               leader != core->settings.member_index) {
         core->stream.asked_ms = 0;
         acceptor_ask_prepare(core, leader);
     }
@@ -347,25 +347,25 @@ static bool knows_decided(const struct paxos_core *core,
 }
 
 /* Refetches the range from a peer that knows it is decided: such entries need no staging. */
-static void ask_from_start(struct paxos_core *core, uint32_t seat, bool is_part_right)
+static void ask_from_start(struct paxos_core *core, uint32_t member, bool is_part_right)
 {
     if (is_part_right) {
         drop_part(core);
     } else {
         give_up_part(core);
     }
-    core->repair.search.seat = seat;
-    core->repair.start_asked |= 1u << seat;
-    send_fetch(core, seat, first_wanted(core));
+    core->repair.search.member_index = member;
+    core->repair.start_asked |= 1u << member;
+    send_fetch(core, member, first_wanted(core));
 }
 
 /* The copy does not fit in memory, so one of the peers that supplied it has a different log. */
-static void drop_long_part(struct paxos_core *core, uint32_t seat)
+static void drop_long_part(struct paxos_core *core, uint32_t member)
 {
     uint32_t others =
-        core->repair.part_seats & ~(1u << seat) & ~core->repair.search.lacking;
+        core->repair.part_members & ~(1u << member) & ~core->repair.search.lacking;
     drop_part(core);
-    core->repair.search.lacking |= others != 0 ? others : 1u << seat;
+    core->repair.search.lacking |= others != 0 ? others : 1u << member;
     ask_next(core, true, 0);
 }
 
@@ -380,7 +380,7 @@ static void stage_copy(struct paxos_core *core, const struct paxos_message *mess
     if (log->from == core->log.length && !has_part(core)) {
         static const struct paxos_ballot NONE;
         core_stage_after(core, NONE, log->from, log_chain_at(&core->log, log->from));
-        core->repair.part_seats = core->repair.part_lacking = 0;
+        core->repair.part_members = core->repair.part_lacking = 0;
         is_of_leader = false;
     }
     if (!staging->is_active || is_of_leader || log->from != staging_end(staging)) {
@@ -402,14 +402,14 @@ static void stage_copy(struct paxos_core *core, const struct paxos_message *mess
         return;
     }
     core_take(core, 0, count);
-    core->repair.search.seat = message->from;
-    core->repair.part_seats |= 1u << message->from;
+    core->repair.search.member_index = message->from;
+    core->repair.part_members |= 1u << message->from;
     core->repair.part_lacking = 0;
     core->repair.part_grew_ms = core->now_ms;
     if (staging_end(staging) == core->repair.last) {
         take_staged(core);
     } else {
-        send_fetch(core, core->repair.search.seat, staging_end(staging) + 1);
+        send_fetch(core, core->repair.search.member_index, staging_end(staging) + 1);
     }
 }
 

@@ -25,8 +25,8 @@ uint32_t round_trips_patience_ms(uint32_t round_trip_ms)
 /* The estimate may come from a stall. A peer that has since died must not cost 2 s a round. */
 void round_trips_end_round(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        struct peer *peer = &core->peers[seat];
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        struct peer *peer = &core->peers[member];
         if (!peer->has_replied) {
             uint32_t waited_ms = round_trips_patience_ms(peer->link.round_trip_ms);
             peer->link.round_trip_ms = waited_ms / PATIENCE_TRIPS / MISSED_DIVISOR;
@@ -36,9 +36,9 @@ void round_trips_end_round(struct paxos_core *core)
     }
 }
 
-void round_trips_begin_round(struct paxos_core *core, uint32_t seat)
+void round_trips_begin_round(struct paxos_core *core, uint32_t member)
 {
-    struct peer_link *link = &core->peers[seat].link;
+    struct peer_link *link = &core->peers[member].link;
     if (link->timed_round == 0) {
         link->timed_round = core->election.round;
         link->timed_ms = core->now_ms;
@@ -70,11 +70,11 @@ static void take_sample(struct peer_link *link, uint64_t sample_ms)
     }
 }
 
-void round_trips_note_reply(struct paxos_core *core, uint32_t seat, uint64_t round)
+void round_trips_note_reply(struct paxos_core *core, uint32_t member, uint64_t round)
 {
-    struct peer_link *link = &core->peers[seat].link;
+    struct peer_link *link = &core->peers[member].link;
     if ((round & PAXOS_ROUND_MARKER) != 0) {
-        round_trips_note_marker(core, seat, round);
+        round_trips_note_marker(core, member, round);
         uint64_t sent_ms = round & ~PAXOS_ROUND_MARKER;
         if (sent_ms > link->drained_ms && sent_ms <= core->now_ms) {
             link->drained_ms = sent_ms;
@@ -91,17 +91,17 @@ void round_trips_note_reply(struct paxos_core *core, uint32_t seat, uint64_t rou
     }
 }
 
-void round_trips_note_closed(struct paxos_core *core, uint32_t seat)
+void round_trips_note_closed(struct paxos_core *core, uint32_t member)
 {
-    core->peers[seat].link = (struct peer_link){0};
+    core->peers[member].link = (struct peer_link){0};
 }
 
-uint32_t round_trips_longest_ms(const struct paxos_core *core, uint32_t seats)
+uint32_t round_trips_longest_ms(const struct paxos_core *core, uint32_t members)
 {
     uint32_t longest_ms = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer_link *link = &core->peers[seat].link;
-        if ((seats >> seat & 1u) != 0 && link->round_trip_ms > longest_ms) {
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer_link *link = &core->peers[member].link;
+        if ((members >> member & 1u) != 0 && link->round_trip_ms > longest_ms) {
             longest_ms = link->round_trip_ms;
         }
     }
@@ -115,23 +115,23 @@ static bool carries_large(const struct paxos_core *core, const struct peer *peer
 }
 
 void round_trips_announce(struct paxos_core *core,
-                          uint32_t seat,
+                          uint32_t member,
                           cs_slot from,
                           cs_slot to)
 {
-    struct peer *peer = &core->peers[seat];
+    struct peer *peer = &core->peers[member];
     if (!carries_large(core, peer) &&
         log_bytes_between(&core->log, from, to) >= TIMERS_LARGE_BYTES) {
         peer->link.large_slot = to;
-        core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round =
+        core_send_now(core, PAXOS_HEARTBEAT, member)->heartbeat.round =
             PAXOS_ROUND_NOTICE | to << NOTICE_SHIFT;
     }
 }
 
 /* A forwarded write has no slot yet. Both ends expect a queue, until round trips show none. */
-void round_trips_note_marker(struct paxos_core *core, uint32_t seat, uint64_t round)
+void round_trips_note_marker(struct paxos_core *core, uint32_t member, uint64_t round)
 {
-    struct peer_link *link = &core->peers[seat].link;
+    struct peer_link *link = &core->peers[member].link;
     if (round == PAXOS_ROUND_NOTICE) {
         link->queue_ms =
             (uint32_t)larger(link->queue_ms, LARGE_MESSAGE_TRIP_MS / QUEUE_WEIGHT);
@@ -141,14 +141,14 @@ void round_trips_note_marker(struct paxos_core *core, uint32_t seat, uint64_t ro
 }
 
 /* A value that fills a link makes its round trip jump, to a multiple of the time in its queue. */
-uint32_t round_trips_wait_ms(const struct paxos_core *core, uint32_t seats)
+uint32_t round_trips_wait_ms(const struct paxos_core *core, uint32_t members)
 {
     uint64_t longest_ms = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        const struct peer *peer = &core->peers[seat];
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        const struct peer *peer = &core->peers[member];
         uint64_t trip_ms = peer->link.round_trip_ms + QUEUE_WEIGHT * peer->link.queue_ms +
                            (carries_large(core, peer) ? LARGE_MESSAGE_TRIP_MS : 0);
-        longest_ms = larger(longest_ms, mask_has(seats, seat) ? trip_ms : 0);
+        longest_ms = larger(longest_ms, mask_has(members, member) ? trip_ms : 0);
     }
     return round_trips_patience_ms((uint32_t)longest_ms);
 }
@@ -164,25 +164,25 @@ bool paxos_is_urgent(const struct paxos_message *message)
     return (round & PAXOS_ROUND_MARKER) == 0 || (round & ROUND_URGENT) != 0;
 }
 
-bool paxos_is_drained(const struct paxos_core *core, uint32_t seat, uint64_t since_ms)
+bool paxos_is_drained(const struct paxos_core *core, uint32_t member, uint64_t since_ms)
 {
-    const struct peer_link *link = &core->peers[seat].link;
+    const struct peer_link *link = &core->peers[member].link;
     return link->drained_ms >= since_ms || core->now_ms >= link->answers_until_ms;
 }
 
-bool round_trips_is_overdue(struct paxos_core *core, uint32_t seat, uint64_t due_ms)
+bool round_trips_is_overdue(struct paxos_core *core, uint32_t member, uint64_t due_ms)
 {
-    struct peer_link *link = &core->peers[seat].link;
+    struct peer_link *link = &core->peers[member].link;
     if (core->now_ms < due_ms) {
         return false;
     }
-    if (paxos_is_drained(core, seat, due_ms)) {
+    if (paxos_is_drained(core, member, due_ms)) {
         return true;
     }
     if (link->marked_ms < due_ms ||
         core->now_ms >= link->marked_ms + core->settings.resend_ms) {
         link->marked_ms = core->now_ms;
-        core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round =
+        core_send_now(core, PAXOS_HEARTBEAT, member)->heartbeat.round =
             PAXOS_ROUND_MARKER | core->now_ms;
     }
     return false;

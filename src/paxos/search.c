@@ -38,8 +38,8 @@ bool search_next(struct search *search,
     }
     CHECK((peers & ~skipped) != 0); // or the loop would not end
     do {
-        search->seat = (search->seat + 1) % PAXOS_MEMBERS_MAX;
-    } while (((peers & ~skipped) >> search->seat & 1u) == 0);
+        search->member_index = (search->member_index + 1) % PAXOS_MEMBERS_MAX;
+    } while (((peers & ~skipped) >> search->member_index & 1u) == 0);
     return true;
 }
 

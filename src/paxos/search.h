@@ -12,18 +12,18 @@
 #include <consens/paxos.h>
 
 struct search {
-    uint32_t seat;     // asked last
-    uint64_t asked_ms; // when; in the future during the pause between two sweeps
-    uint32_t lacking;  // mask: peers that replied in this sweep and have no copy
-    uint32_t sweeps;   // consecutive sweeps in which no peer had a copy
-    uint64_t fails_ms; // when the search fails; set by the last sweep
+    uint32_t member_index; // asked last
+    uint64_t asked_ms;     // when; in the future during the pause between two sweeps
+    uint32_t lacking;      // mask: peers that replied in this sweep and have no copy
+    uint32_t sweeps;       // consecutive sweeps in which no peer had a copy
+    uint64_t fails_ms;     // when the search fails; set by the last sweep
 };
 
 /* True if `mask` contains all of `peers`. */
 bool search_is_everyone(uint32_t peers, uint32_t mask);
 
 /*
- * Sets `seat` to the next peer to ask, omitting those in `skipped` unless it contains all peers.
+ * Sets `member` to the next peer to ask, omitting those in `skipped` unless it contains all peers.
  * False: all peers are in `lacking`. The sweep ends, and the next one starts after a pause.
  */
 bool search_next(struct search *search,

@@ -12,8 +12,8 @@ static void fetch_rest(struct paxos_core *core)
     CHECK(staging->is_active);
     CHECK(ballot_equal(staging->ballot, core->promised));
     CHECK(staging_end(staging) < staging->sync_length);
-    uint32_t seat = core_seat_of(core, staging->ballot);
-    struct paxos_message *message = core_send_now(core, PAXOS_FETCH, seat);
+    uint32_t member = core_member_of(core, staging->ballot);
+    struct paxos_message *message = core_send_now(core, PAXOS_FETCH, member);
     message->ballot = staging->ballot;
     message->fetch.first = staging_end(staging) + 1;
     message->fetch.last = staging->sync_length;
@@ -31,7 +31,7 @@ enter_stream(struct paxos_core *core, struct paxos_ballot ballot, uint64_t strea
     core->stream.wants_ack = true;
     core->fetch.is_active = false; // the stream delivers the rest
     leader_end_handover(core);
-    core_trace(core, PAXOS_TRACE_SYNCED, core_seat_of(core, ballot), ballot,
+    core_trace(core, PAXOS_TRACE_SYNCED, core_member_of(core, ballot), ballot,
                core->log.length);
 }
 
@@ -57,7 +57,7 @@ static void install_or_fetch(struct paxos_core *core)
     bool is_first = core->accepted.round == 0;
     if (!is_staging_right(core) || !core_install_staged(core, staging->ballot)) {
         staging->is_active = false;
-        acceptor_ask_prepare(core, core_seat_of(core, core->promised));
+        acceptor_ask_prepare(core, core_member_of(core, core->promised));
         return;
     }
     enter_stream(core, staging->ballot, staging->stream);
@@ -203,7 +203,7 @@ void sync_receive_entries(struct paxos_core *core, const struct paxos_message *m
     bool is_wanted = core->role == PAXOS_FOLLOWER && staging->is_active &&
                      ballot_equal(message->ballot, staging->ballot) &&
                      ballot_equal(core->promised, staging->ballot) &&
-                     core_seat_of(core, staging->ballot) == message->from &&
+                     core_member_of(core, staging->ballot) == message->from &&
                      message->entry_count > 0 &&
                      message->log.from == staging_end(staging) &&
                      digest_equal(message->log.from_chain, staging_chain(staging));
@@ -219,9 +219,9 @@ void sync_tick(struct paxos_core *core)
         return;
     }
     // A later Config may have given the leader's index to another node.
-    uint32_t seat = core_seat_of(core, staging->ballot);
-    if (seat != NO_SEAT &&
-        round_trips_is_overdue(core, seat,
+    uint32_t member = core_member_of(core, staging->ballot);
+    if (member != NO_MEMBER &&
+        round_trips_is_overdue(core, member,
                                staging->fetch_sent_ms + core->settings.resend_ms)) {
         fetch_rest(core);
     }

@@ -11,7 +11,7 @@
 enum {
     SLOW_SYNCS = 3,             // E6: this many in a row make a disk slow ...
     SLOW_FLOOR_US = 50 * 1000,  // ... if each takes longer than this,
-    SLOW_TIMES_PRESENT = 10,    // this many times the successor's present syncs,
+    SLOW_TIMES_PRESENT = 10,    // this many times the transferee's present syncs,
     SLOW_TIMES_PEAK = 2,        // and this many times the peak of the other nodes
     LATE_US = 1000 * 1000,      // E5, E6: one sync is late after this time ...
     LATE_TIMES_PEAK = 4,        // ... and this many times the peak of the other nodes
@@ -65,7 +65,8 @@ bool sync_times_is_stuck(const struct paxos_core *core)
 void sync_times_note_running(struct paxos_core *core, uint64_t sync_us)
 {
     core->disk.in_flight_us = sync_us;
-    sync_times_note_report(core, core->settings.seat, sync_times_present_us(&core->disk));
+    sync_times_note_report(core, core->settings.member_index,
+                           sync_times_present_us(&core->disk));
 }
 
 void sync_times_note_finished(struct paxos_core *core, uint64_t sync_us)
@@ -93,9 +94,9 @@ uint64_t paxos_slow_sync_ms(const struct paxos_core *core)
 
 /* ---- peaks: the longest sync of each member in the last 5 to 10 s ---- */
 
-static struct sync_peak aged_peak(const struct paxos_core *core, uint32_t seat)
+static struct sync_peak aged_peak(const struct paxos_core *core, uint32_t member)
 {
-    const struct sync_peak *peak = &core->peers[seat].sync_peak;
+    const struct sync_peak *peak = &core->peers[member].sync_peak;
     uint64_t period = core->now_ms / PEAK_PERIOD_MS;
     if (peak->period == period) {
         return *peak;
@@ -104,45 +105,45 @@ static struct sync_peak aged_peak(const struct paxos_core *core, uint32_t seat)
                               .last_us = peak->period + 1 == period ? peak->now_us : 0};
 }
 
-void sync_times_note_report(struct paxos_core *core, uint32_t seat, uint32_t disk_us)
+void sync_times_note_report(struct paxos_core *core, uint32_t member, uint32_t disk_us)
 {
-    struct sync_peak peak = aged_peak(core, seat);
+    struct sync_peak peak = aged_peak(core, member);
     if (disk_us > peak.now_us && disk_us != UINT32_MAX) {
         peak.now_us = disk_us < SYNC_MAX_US ? disk_us : SYNC_MAX_US;
     }
-    core->peers[seat].sync_peak = peak;
+    core->peers[member].sync_peak = peak;
 }
 
-static uint64_t peak_us(const struct paxos_core *core, uint32_t seat)
+static uint64_t peak_us(const struct paxos_core *core, uint32_t member)
 {
-    struct sync_peak peak = aged_peak(core, seat);
-    bool is_own = seat == core->settings.seat;
+    struct sync_peak peak = aged_peak(core, member);
+    bool is_own = member == core->settings.member_index;
     return larger(larger(peak.now_us, peak.last_us),
                   is_own ? sync_times_present_us(&core->disk) : 0);
 }
 
 /* Voters that are silent, unfit or stuck are no reason to wait. */
-static bool is_working(const struct paxos_core *core, uint32_t seat)
+static bool is_working(const struct paxos_core *core, uint32_t member)
 {
-    if (seat == core->settings.seat) {
+    if (member == core->settings.member_index) {
         return !is_stuck(&core->disk);
     }
-    return mask_has(election_heard(core) >> HEARD_VOTERS, seat) &&
-           core->peers[seat].reply.disk_us != UINT32_MAX;
+    return mask_has(election_heard(core) >> HEARD_VOTERS, member) &&
+           core->peers[member].reply.disk_us != UINT32_MAX;
 }
 
 /*
  * The peak of the slowest disk in the fastest quorum of the working voters in the mask; of the
  * slowest of them if they are too few.
  */
-static uint64_t quorum_peak_us(const struct paxos_core *core, uint32_t seats)
+static uint64_t quorum_peak_us(const struct paxos_core *core, uint32_t members)
 {
     uint32_t voters = known_members_voters(core);
     uint64_t peaks_us[PAXOS_MEMBERS_MAX];
     uint32_t count = 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (is_working(core, seat) && mask_has(voters & seats, seat)) {
-            peaks_us[count++] = peak_us(core, seat);
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (is_working(core, member) && mask_has(voters & members, member)) {
+            peaks_us[count++] = peak_us(core, member);
         }
     }
     if (count == 0) {
@@ -164,40 +165,40 @@ uint64_t paxos_stall_ms(const struct paxos_core *core)
     return stall_ms_for(core, quorum_peak_us(core, UINT32_MAX));
 }
 
-uint64_t paxos_member_stall_ms(const struct paxos_core *core, uint32_t seat)
+uint64_t paxos_member_stall_ms(const struct paxos_core *core, uint32_t member)
 {
-    return stall_ms_for(core, is_working(core, seat) ? peak_us(core, seat) : 0);
+    return stall_ms_for(core, is_working(core, member) ? peak_us(core, member) : 0);
 }
 
-bool sync_times_is_slow(const struct paxos_core *core, uint32_t seat)
+bool sync_times_is_slow(const struct paxos_core *core, uint32_t member)
 {
-    return peak_us(core, seat) > SLOW_FLOOR_US;
+    return peak_us(core, member) > SLOW_FLOOR_US;
 }
 
-uint64_t sync_times_longest_wait_ms(const struct paxos_core *core, uint32_t seat)
+uint64_t sync_times_longest_wait_ms(const struct paxos_core *core, uint32_t member)
 {
-    return STALL_SYNCS * peak_us(core, seat) / 1000;
+    return STALL_SYNCS * peak_us(core, member) / 1000;
 }
 
 /* Beside fast disks a stuck one is late before it reports LATE_US, so that is a finished sync. */
-uint64_t sync_times_excuse_ms(const struct paxos_core *core, uint32_t seat)
+uint64_t sync_times_excuse_ms(const struct paxos_core *core, uint32_t member)
 {
-    uint64_t sync_us = peak_us(core, seat);
+    uint64_t sync_us = peak_us(core, member);
     bool is_excused =
-        seat == core->settings.seat
+        member == core->settings.member_index
             ? !is_stuck(&core->disk)
-            : core->peers[seat].reply.disk_us != UINT32_MAX || sync_us >= LATE_US;
-    return is_excused ? sync_times_longest_wait_ms(core, seat) : 0;
+            : core->peers[member].reply.disk_us != UINT32_MAX || sync_us >= LATE_US;
+    return is_excused ? sync_times_longest_wait_ms(core, member) : 0;
 }
 
 /* ---- a disk that is slow alone (E5, E6) ---- */
 
-static bool is_late_for(const struct paxos_core *core, uint32_t seats)
+static bool is_late_for(const struct paxos_core *core, uint32_t members)
 {
     const struct disk *disk = &core->disk;
     return disk->in_flight_us >= LATE_US &&
            (is_stuck(disk) ||
-            disk->in_flight_us >= LATE_TIMES_PEAK * quorum_peak_us(core, seats));
+            disk->in_flight_us >= LATE_TIMES_PEAK * quorum_peak_us(core, members));
 }
 
 bool sync_times_is_late(const struct paxos_core *core)
@@ -206,14 +207,14 @@ bool sync_times_is_late(const struct paxos_core *core)
 }
 
 /*
- * An idle disk reports the speed that it had before all became slow. So the successor's report
+ * An idle disk reports the speed that it had before all became slow. So the transferee's report
  * counts only if it shows slots that this node did not have when its slow syncs began.
  */
-bool sync_times_is_outrun(const struct paxos_core *core, uint32_t heir)
+bool sync_times_is_outrun(const struct paxos_core *core, uint32_t transferee)
 {
     const struct disk *disk = &core->disk;
-    const struct paxos_heartbeat_reply *reply = &core->peers[heir].reply;
-    uint32_t others = ~(1u << core->settings.seat);
+    const struct paxos_heartbeat_reply *reply = &core->peers[transferee].reply;
+    uint32_t others = ~(1u << core->settings.member_index);
     if (is_stuck(disk)) {
         return true;
     }

@@ -10,18 +10,19 @@ static void choose(struct dialing *dialing, uint32_t method)
     dialing->method = method;
     if (method != DIALING_PLAIN) {
         CHECK(dialing->keys != NULL);
-        memcpy(dialing->server_key, dialing->keys->public_keys[method][dialing->seat],
+        memcpy(dialing->server_key,
+               dialing->keys->public_keys[method][dialing->member_index],
                CURVE_KEY_BYTES);
     }
 }
 
 void dialing_init(struct dialing *dialing,
                   const struct peer_keys *keys,
-                  uint32_t seat,
+                  uint32_t member,
                   bool is_mixed)
 {
     *dialing = (struct dialing){.keys = keys,
-                                .seat = seat,
+                                .member_index = member,
                                 .allows_plain = keys == NULL || is_mixed};
     choose(dialing, dialing->allows_plain ? DIALING_PLAIN : 0);
 }
@@ -49,8 +50,8 @@ bool dialing_follow_keys(struct dialing *dialing)
         return true;
     }
     for (uint32_t line = 0; line < dialing->keys->secrets.count; line++) {
-        if (memcmp(dialing->keys->public_keys[line][dialing->seat], dialing->server_key,
-                   CURVE_KEY_BYTES) == 0) {
+        if (memcmp(dialing->keys->public_keys[line][dialing->member_index],
+                   dialing->server_key, CURVE_KEY_BYTES) == 0) {
             dialing->method = line;
             return true;
         }

@@ -29,7 +29,7 @@ enum dialing_failure { // the most telling one comes last
 
 struct dialing {
     const struct peer_keys *keys; // NULL: this node has no secret
-    uint32_t seat;                // of the peer
+    uint32_t member_index;        // of the peer
     bool allows_plain;
     uint32_t method;
     uint8_t server_key[CURVE_KEY_BYTES]; // of the method, unless that is plain
@@ -45,7 +45,7 @@ struct dialing {
 /* `keys` must stay valid. Without keys, the only method is plain. */
 void dialing_init(struct dialing *dialing,
                   const struct peer_keys *keys,
-                  uint32_t seat,
+                  uint32_t member,
                   bool is_mixed);
 
 /* Sets the options for the next zmq_connect(). */

@@ -11,25 +11,26 @@ void peer_keys_init(struct peer_keys *keys, struct keyring *keyring, const char 
     CHECK(peer_keys_refresh(keys));
 }
 
-static bool has_name(const struct peer_keys *keys, uint32_t seat)
+static bool has_name(const struct peer_keys *keys, uint32_t member)
 {
-    return keys->names[seat][0] != '\0';
+    return keys->names[member][0] != '\0';
 }
 
-static void derive_seat(struct peer_keys *keys, uint32_t seat)
+static void derive_member(struct peer_keys *keys, uint32_t member)
 {
-    for (uint32_t line = 0; has_name(keys, seat) && line < keys->secrets.count; line++) {
+    for (uint32_t line = 0; has_name(keys, member) && line < keys->secrets.count;
+         line++) {
         const struct curve_pair pair =
-            secret_node_pair(&keys->secrets.lines[line], keys->names[seat]);
-        memcpy(keys->public_keys[line][seat], pair.public_key, CURVE_KEY_BYTES);
+            secret_node_pair(&keys->secrets.lines[line], keys->names[member]);
+        memcpy(keys->public_keys[line][member], pair.public_key, CURVE_KEY_BYTES);
     }
 }
 
-void peer_keys_set_name(struct peer_keys *keys, uint32_t seat, const char *name)
+void peer_keys_set_name(struct peer_keys *keys, uint32_t member, const char *name)
 {
-    CHECK(seat < PEERS_SEATS_MAX);
-    (void)snprintf(keys->names[seat], sizeof keys->names[seat], "%s", name);
-    derive_seat(keys, seat);
+    CHECK(member < PEERS_MEMBERS_MAX);
+    (void)snprintf(keys->names[member], sizeof keys->names[member], "%s", name);
+    derive_member(keys, member);
 }
 
 bool peer_keys_refresh(struct peer_keys *keys)
@@ -41,17 +42,17 @@ bool peer_keys_refresh(struct peer_keys *keys)
         keys->own[line] = secret_node_pair(&keys->secrets.lines[line], keys->own_name);
         keys->common[line] = secret_common_pair(&keys->secrets.lines[line]);
     }
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        derive_seat(keys, seat);
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        derive_member(keys, member);
     }
     return true;
 }
 
 bool peer_keys_admit(const struct peer_keys *keys, const uint8_t key[CURVE_KEY_BYTES])
 {
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        if (has_name(keys, seat) &&
-            memcmp(keys->public_keys[0][seat], key, CURVE_KEY_BYTES) == 0) {
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        if (has_name(keys, member) &&
+            memcmp(keys->public_keys[0][member], key, CURVE_KEY_BYTES) == 0) {
             return true;
         }
     }

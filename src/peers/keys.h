@@ -12,17 +12,17 @@
 #include "base/curve.h"
 #include "crypto/keyring.h"
 
-enum { PEERS_SEATS_MAX = 7, PEERS_NAME_BYTES = 64 };
+enum { PEERS_MEMBERS_MAX = 7, PEERS_NAME_BYTES = 64 };
 
 struct peer_keys {
     struct keyring *keyring;
     const char *own_name;
-    char names[PEERS_SEATS_MAX][PEERS_NAME_BYTES]; // of the peers; "": none
+    char names[PEERS_MEMBERS_MAX][PEERS_NAME_BYTES]; // of the peers; "": none
     uint64_t generation;
     struct secrets secrets;
     struct curve_pair own[SECRETS_MAX];
     struct curve_pair common[SECRETS_MAX];
-    uint8_t public_keys[SECRETS_MAX][PEERS_SEATS_MAX][CURVE_KEY_BYTES];
+    uint8_t public_keys[SECRETS_MAX][PEERS_MEMBERS_MAX][CURVE_KEY_BYTES];
 };
 
 /* The keyring and the name must outlive the keys. */
@@ -30,8 +30,8 @@ void peer_keys_init(struct peer_keys *keys,
                     struct keyring *keyring,
                     const char *own_name);
 
-/* Derives the keys of the peer in this seat. With "" the seat has none. */
-void peer_keys_set_name(struct peer_keys *keys, uint32_t seat, const char *name);
+/* Derives the keys of the peer with this index. With "" it has none. */
+void peer_keys_set_name(struct peer_keys *keys, uint32_t member, const char *name);
 
 /* Returns true if the secrets have changed. Otherwise it costs one atomic load. */
 bool peer_keys_refresh(struct peer_keys *keys);

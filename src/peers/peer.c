@@ -144,7 +144,8 @@ struct peer *peer_open(void *zmq_context,
     }
     struct peer *peer = alloc_zeroed(1, sizeof *peer);
     (void)snprintf(peer->name, sizeof peer->name, "%s", settings->name);
-    dialing_init(&peer->dialing, settings->keys, settings->seat, settings->is_mixed);
+    dialing_init(&peer->dialing, settings->keys, settings->member_index,
+                 settings->is_mixed);
     if (!open_sockets(peer, zmq_context, settings)) {
         (void)error_set(out_error,
                         "cannot open a socket to the other nodes: %s. Raise the limit "

@@ -43,7 +43,7 @@ struct peer_settings {
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct peer_keys *keys; // NULL: this node has no secret; must outlive the peer
-    uint32_t seat;                // of the peer, in `keys`
+    uint32_t member_index;        // of the peer, in `keys`
     bool is_mixed; // this node has a secret, but may also connect without it
 };
 

@@ -19,7 +19,7 @@ enum { RECONNECT_POLL_MS = 100 }; // between two calls of peer_reconnect()
 
 struct route {
     char name[PEERS_NAME_BYTES];
-    char address[ADDRESS_NAMED_TEXT_BYTES]; // "": the seat has no route
+    char address[ADDRESS_NAMED_TEXT_BYTES]; // "": the member has no route
     bool is_failure_logged;
     struct peers_sent sent;
 };
@@ -29,16 +29,16 @@ struct peers {
     struct peers_settings settings;
     struct peer_keys keys; // if there is a keyring
     struct peer_port *port;
-    struct route routes[PEERS_SEATS_MAX];
-    struct peer
-        *others[PEERS_SEATS_MAX]; // by seat; NULL: no route, or it could not be opened
-    int epoll;                    // of the sockets of `others`
-    struct cs_buffer reply;       // of the last peers_receive_reply()
-    uint32_t reply_seat;          // likewise
-    uint32_t missed;              // see peers_note_missed()
-    uint32_t roaming;             // see peers_roaming()
-    struct address listener;      // port 0: none
-    bool can_reply;               // the last frame came from the port
+    struct route routes[PEERS_MEMBERS_MAX];
+    struct peer *others
+        [PEERS_MEMBERS_MAX]; // by member index; NULL: no route, or it could not be opened
+    int epoll;               // of the sockets of `others`
+    struct cs_buffer reply;  // of the last peers_receive_reply()
+    uint32_t reply_member;   // likewise
+    uint32_t missed;         // see peers_note_missed()
+    uint32_t roaming;        // see peers_roaming()
+    struct address listener; // port 0: none
+    bool can_reply;          // the last frame came from the port
     bool has_secure_peer;
     uint64_t reconnect_at_ms;
     // This node's listen address, if other machines cannot reach it. Port 0: they can, or the
@@ -71,7 +71,7 @@ static bool open_port(struct peers *peers, struct error *out_error)
 
 static bool is_ipv6_only(const struct peers *peers, const char *name)
 {
-    for (size_t i = 0; i < PEERS_SEATS_MAX; i++) {
+    for (size_t i = 0; i < PEERS_MEMBERS_MAX; i++) {
         const char *listed = peers->settings.ipv6_only_names[i];
         if (listed != NULL && strcmp(listed, name) == 0) {
             return true;
@@ -94,21 +94,21 @@ static bool watch(const struct peers *peers, const struct peer *peer, int operat
     return is_done;
 }
 
-static void close_other(struct peers *peers, uint32_t seat)
+static void close_other(struct peers *peers, uint32_t member)
 {
-    if (peers->others[seat] != NULL) {
+    if (peers->others[member] != NULL) {
         // zmq_close() closes the descriptors later, and signals them meanwhile.
-        (void)watch(peers, peers->others[seat], EPOLL_CTL_DEL);
+        (void)watch(peers, peers->others[member], EPOLL_CTL_DEL);
         TSAN_HAND_OVER(TSAN_DESCRIPTORS);
-        peer_close(&peers->others[seat]);
+        peer_close(&peers->others[member]);
     }
 }
 
-/* Opens the seat's route unless it is open. After a failure, peers_reconnect() tries again. */
-static void maybe_open_other(struct peers *peers, uint32_t seat)
+/* Opens the member's route unless it is open. After a failure, peers_reconnect() tries again. */
+static void maybe_open_other(struct peers *peers, uint32_t member)
 {
-    struct route *route = &peers->routes[seat];
-    if (peers->others[seat] != NULL || route->address[0] == '\0') {
+    struct route *route = &peers->routes[member];
+    if (peers->others[member] != NULL || route->address[0] == '\0') {
         return;
     }
     const struct peer_settings settings = {
@@ -119,17 +119,17 @@ static void maybe_open_other(struct peers *peers, uint32_t seat)
         .frame_bytes_max = peers->settings.frame_bytes_max,
         .queue_messages_max = peers->settings.queue_messages_max,
         .keys = keys_of(peers),
-        .seat = seat,
+        .member_index = member,
         .is_mixed = peers->settings.is_mixed,
     };
     struct error why = {0};
-    peers->others[seat] = peer_open(peers->zmq_context, &settings, &why);
-    if (peers->others[seat] != NULL &&
-        !watch(peers, peers->others[seat], EPOLL_CTL_ADD)) {
+    peers->others[member] = peer_open(peers->zmq_context, &settings, &why);
+    if (peers->others[member] != NULL &&
+        !watch(peers, peers->others[member], EPOLL_CTL_ADD)) {
         (void)error_set(&why, "cannot poll its sockets: out of memory or epoll watches");
-        close_other(peers, seat);
+        close_other(peers, member);
     }
-    if (peers->others[seat] == NULL && !route->is_failure_logged) {
+    if (peers->others[member] == NULL && !route->is_failure_logged) {
         route->is_failure_logged = true;
         log_line(LOG_LEVEL_ERROR, "event=peer_unusable peer=%s", route->name);
         log_message("%s", why.text);
@@ -137,12 +137,12 @@ static void maybe_open_other(struct peers *peers, uint32_t seat)
 }
 
 void peers_route(struct peers *peers,
-                 uint32_t seat,
+                 uint32_t member,
                  const char *name,
                  const char *address)
 {
-    CHECK(seat < PEERS_SEATS_MAX);
-    struct route *old = &peers->routes[seat];
+    CHECK(member < PEERS_MEMBERS_MAX);
+    struct route *old = &peers->routes[member];
     struct route route = {0};
     if (address != NULL && address[0] != '\0') {
         (void)snprintf(route.name, sizeof route.name, "%s", name);
@@ -151,12 +151,12 @@ void peers_route(struct peers *peers,
     if (strcmp(route.name, old->name) == 0 && strcmp(route.address, old->address) == 0) {
         return;
     }
-    close_other(peers, seat);
+    close_other(peers, member);
     *old = route;
     if (keys_of(peers) != NULL) {
-        peer_keys_set_name(&peers->keys, seat, route.name);
+        peer_keys_set_name(&peers->keys, member, route.name);
     }
-    maybe_open_other(peers, seat);
+    maybe_open_other(peers, member);
     peers->reconnect_at_ms = 0; // begins the lookup of a host name
 }
 
@@ -227,8 +227,8 @@ void peers_close(struct peers **peers_slot)
     if (peers == NULL) {
         return;
     }
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        close_other(peers, seat);
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        close_other(peers, member);
     }
     peer_port_close(&peers->port);
     if (peers->epoll >= 0) {
@@ -255,48 +255,48 @@ static bool is_isolated(const struct peers *peers)
     return faults != NULL && atomic_load(&faults->is_isolated);
 }
 
-static bool may_send(const struct peers *peers, uint32_t seat, struct cs_view frame)
+static bool may_send(const struct peers *peers, uint32_t member, struct cs_view frame)
 {
-    CHECK(seat < PEERS_SEATS_MAX);
+    CHECK(member < PEERS_MEMBERS_MAX);
     CHECK(frame.bytes > 0 && frame.bytes <= peers->settings.frame_bytes_max);
-    return peers->others[seat] != NULL && !is_isolated(peers);
+    return peers->others[member] != NULL && !is_isolated(peers);
 }
 
-static void count(struct peers *peers, uint32_t seat, size_t bytes, bool is_sent)
+static void count(struct peers *peers, uint32_t member, size_t bytes, bool is_sent)
 {
-    struct peers_sent *sent = &peers->routes[seat].sent;
+    struct peers_sent *sent = &peers->routes[member].sent;
     sent->bytes += is_sent ? bytes : 0;
     sent->dropped_frames += is_sent ? 0 : 1;
 }
 
-void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame)
+void peers_send_buffer(struct peers *peers, uint32_t member, struct cs_buffer *frame)
 {
     size_t bytes = frame->bytes;
-    bool is_sent = may_send(peers, seat, view_of_buffer(frame)) &&
-                   peer_send_buffer(peers->others[seat], frame);
-    count(peers, seat, bytes, is_sent);
+    bool is_sent = may_send(peers, member, view_of_buffer(frame)) &&
+                   peer_send_buffer(peers->others[member], frame);
+    count(peers, member, bytes, is_sent);
 }
 
 void peers_send_attached(struct peers *peers,
-                         uint32_t seat,
+                         uint32_t member,
                          struct cs_view frame,
                          struct shared *attachment)
 {
-    bool is_sent = may_send(peers, seat, frame) &&
-                   peer_send_attached(peers->others[seat], frame, attachment);
-    count(peers, seat, frame.bytes + shared_view(attachment).bytes, is_sent);
+    bool is_sent = may_send(peers, member, frame) &&
+                   peer_send_attached(peers->others[member], frame, attachment);
+    count(peers, member, frame.bytes + shared_view(attachment).bytes, is_sent);
 }
 
-void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
+void peers_send_urgent(struct peers *peers, uint32_t member, struct cs_view frame)
 {
     bool is_sent =
-        may_send(peers, seat, frame) && peer_send_urgent(peers->others[seat], frame);
-    count(peers, seat, frame.bytes, is_sent);
+        may_send(peers, member, frame) && peer_send_urgent(peers->others[member], frame);
+    count(peers, member, frame.bytes, is_sent);
 }
 
-struct peers_sent peers_sent_to(const struct peers *peers, uint32_t seat)
+struct peers_sent peers_sent_to(const struct peers *peers, uint32_t member)
 {
-    return peers->routes[seat].sent;
+    return peers->routes[member].sent;
 }
 
 bool peers_receive(struct peers *peers, struct cs_view *out_frame)
@@ -330,12 +330,12 @@ void peers_reply(struct peers *peers, struct cs_view frame)
 bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame)
 {
     peers->can_reply = false;
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
         // The frame moves here, because handling it may close its route.
-        struct peer *peer = peers->others[seat];
+        struct peer *peer = peers->others[member];
         if (peer != NULL && peer_take_reply(peer, &peers->reply) && !is_isolated(peers)) {
             *out_frame = view_of_buffer(&peers->reply);
-            peers->reply_seat = seat;
+            peers->reply_member = member;
             return true;
         }
     }
@@ -344,14 +344,14 @@ bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame)
 
 void peers_note_responder(struct peers *peers, const char *stranger)
 {
-    if (peers->others[peers->reply_seat] != NULL) {
-        peer_note_responder(peers->others[peers->reply_seat], stranger);
+    if (peers->others[peers->reply_member] != NULL) {
+        peer_note_responder(peers->others[peers->reply_member], stranger);
     }
 }
 
-void peers_note_missed(struct peers *peers, uint32_t seats)
+void peers_note_missed(struct peers *peers, uint32_t members)
 {
-    peers->missed = seats;
+    peers->missed = members;
 }
 
 uint32_t peers_roaming(const struct peers *peers)
@@ -362,34 +362,34 @@ uint32_t peers_roaming(const struct peers *peers)
 uint32_t peers_too_old(const struct peers *peers)
 {
     uint32_t mask = 0;
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        const struct peer *peer = peers->others[seat];
-        mask |= (uint32_t)(peer != NULL && peer_is_too_old(peer)) << seat;
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        const struct peer *peer = peers->others[member];
+        mask |= (uint32_t)(peer != NULL && peer_is_too_old(peer)) << member;
     }
     return mask;
 }
 
-void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip)
+void peers_hint(struct peers *peers, uint32_t member, struct in6_addr ip)
 {
-    CHECK(seat < PEERS_SEATS_MAX);
-    if (peers->others[seat] != NULL) {
-        peer_hint(peers->others[seat], ip);
+    CHECK(member < PEERS_MEMBERS_MAX);
+    if (peers->others[member] != NULL) {
+        peer_hint(peers->others[member], ip);
     }
 }
 
-void peers_hint_caller(struct peers *peers, uint32_t seat)
+void peers_hint_caller(struct peers *peers, uint32_t member)
 {
     struct in6_addr ip;
     if (peer_port_read_source(peers->port, &ip)) {
-        peers_hint(peers, seat, ip);
+        peers_hint(peers, member, ip);
     }
 }
 
-bool peers_receive_lost(struct peers *peers, uint32_t *out_seat)
+bool peers_receive_lost(struct peers *peers, uint32_t *out_member)
 {
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        if (peers->others[seat] != NULL && peer_receive_lost(peers->others[seat])) {
-            *out_seat = seat;
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        if (peers->others[member] != NULL && peer_receive_lost(peers->others[member])) {
+            *out_member = member;
             return true;
         }
     }
@@ -414,13 +414,13 @@ static bool is_on_this_machine(const struct address *address)
 }
 
 /* The usual cause: Debian maps a machine's own name to 127.0.1.1. */
-static void log_hidden(const struct peers *peers, uint32_t seat)
+static void log_hidden(const struct peers *peers, uint32_t member)
 {
-    const char *name = peers->routes[seat].name;
+    const char *name = peers->routes[member].name;
     char own[ADDRESS_TEXT_BYTES];
     char other[ADDRESS_TEXT_BYTES];
     address_format("", &peers->hidden, own, sizeof own);
-    address_format("", peer_address(peers->others[seat]), other, sizeof other);
+    address_format("", peer_address(peers->others[member]), other, sizeof other);
     log_line(LOG_LEVEL_WARN, "event=hidden address=%s peer=%s peer_address=%s", own, name,
              other);
     log_text(
@@ -434,11 +434,11 @@ static void log_hidden(const struct peers *peers, uint32_t seat)
 
 static void warn_if_hidden(struct peers *peers)
 {
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        const struct peer *peer = peers->others[seat];
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        const struct peer *peer = peers->others[member];
         const struct address *address = peer == NULL ? NULL : peer_address(peer);
         if (peers->hidden.port != 0 && address != NULL && !is_on_this_machine(address)) {
-            log_hidden(peers, seat);
+            log_hidden(peers, member);
             peers->hidden.port = 0;
         }
     }
@@ -448,13 +448,13 @@ static void reconnect_others(struct peers *peers, uint64_t now_ms)
 {
     peers->has_secure_peer = false;
     peers->roaming = 0;
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        maybe_open_other(peers, seat);
-        struct peer *peer = peers->others[seat];
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        maybe_open_other(peers, member);
+        struct peer *peer = peers->others[member];
         if (peer != NULL) {
-            peer_note_missed(peer, (peers->missed >> seat & 1u) != 0);
+            peer_note_missed(peer, (peers->missed >> member & 1u) != 0);
             peer_reconnect(peer, now_ms);
-            peers->roaming |= (uint32_t)peer_is_roaming(peer) << seat;
+            peers->roaming |= (uint32_t)peer_is_roaming(peer) << member;
             peers->has_secure_peer = peers->has_secure_peer || peer_is_secure(peer);
         }
     }
@@ -465,9 +465,9 @@ static void follow_keyring(struct peers *peers)
     if (keys_of(peers) == NULL || !peer_keys_refresh(&peers->keys)) {
         return;
     }
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        if (peers->others[seat] != NULL) {
-            peer_follow_keys(peers->others[seat]);
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        if (peers->others[member] != NULL) {
+            peer_follow_keys(peers->others[member]);
         }
     }
 }
@@ -485,8 +485,8 @@ void peers_reconnect(struct peers *peers, uint64_t now_ms)
 
 bool peers_explain(const struct peers *peers, struct error *out)
 {
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        if (peers->others[seat] != NULL && peer_explain(peers->others[seat], out)) {
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        if (peers->others[member] != NULL && peer_explain(peers->others[member], out)) {
             return true;
         }
     }

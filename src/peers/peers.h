@@ -29,7 +29,7 @@ struct peers_settings {        // the texts must outlive the peers
     const struct as_etcd *as_etcd; // NULL, unless the node was started as etcd
     bool is_port_optional;         // a single node serves without its peer port
     // The names of nodes that accept no IPv4, whatever their host names resolve to. NULL: unused.
-    const char *ipv6_only_names[PEERS_SEATS_MAX];
+    const char *ipv6_only_names[PEERS_MEMBERS_MAX];
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct fault_switch *faults; // NULL: no fault injection
@@ -38,18 +38,18 @@ struct peers_settings {        // the texts must outlive the peers
     bool is_mixed; // with a keyring: plain connections are allowed too
 };
 
-/* No seat has a route at first. Returns NULL and sets out_error on failure. */
+/* No member has a route at first. Returns NULL and sets out_error on failure. */
 struct peers *peers_open(void *zmq_context,
                          const struct peers_settings *settings,
                          struct error *out_error);
 void peers_close(struct peers **peers);
 
 /*
- * Frames for the seat go to the node `name` at `address`, tcp://host:port. NULL or "" closes the
+ * Frames for the member go to the node `name` at `address`, tcp://host:port. NULL or "" closes the
  * route. Repeating a route changes nothing. An unusable address is logged.
  */
 void peers_route(struct peers *peers,
-                 uint32_t seat,
+                 uint32_t member,
                  const char *name,
                  const char *address);
 
@@ -59,24 +59,24 @@ struct polled_socket *peers_socket(const struct peers *peers);
 int peers_descriptor(const struct peers *peers);
 
 /*
- * A frame for a seat without a route is dropped. Takes the memory of a large frame instead of
+ * A frame for a member without a route is dropped. Takes the memory of a large frame instead of
  * copying it, and leaves its buffer zeroed.
  */
-void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
+void peers_send_buffer(struct peers *peers, uint32_t member, struct cs_buffer *frame);
 /* Sends a small frame and an attachment of at least PEER_LARGE_FRAME_BYTES, which it retains. */
 void peers_send_attached(struct peers *peers,
-                         uint32_t seat,
+                         uint32_t member,
                          struct cs_view frame,
                          struct shared *attachment);
 /* For a small frame that must not queue behind large ones: it uses a separate connection. */
-void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame);
+void peers_send_urgent(struct peers *peers, uint32_t member, struct cs_view frame);
 
-struct peers_sent { // since the seat's route last changed
+struct peers_sent { // since the member's route last changed
     uint64_t bytes;
     uint64_t dropped_frames;
 };
 
-struct peers_sent peers_sent_to(const struct peers *peers, uint32_t seat);
+struct peers_sent peers_sent_to(const struct peers *peers, uint32_t member);
 
 /* Returns false if no frame is pending. The frame is valid until the next call. */
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
@@ -84,8 +84,8 @@ bool peers_receive(struct peers *peers, struct cs_view *out_frame);
 struct shared *peers_take_attachment(struct peers *peers);
 /* Sends a small frame back on the connection of the last one, unless that was a reply itself. */
 void peers_reply(struct peers *peers, struct cs_view frame);
-/* Returns true if a connection to `out_seat` has closed; it may already be back. */
-bool peers_receive_lost(struct peers *peers, uint32_t *out_seat);
+/* Returns true if a connection to `out_member` has closed; it may already be back. */
+bool peers_receive_lost(struct peers *peers, uint32_t *out_member);
 /*
  * Tries to reach disconnected peers, and follows the keyring. Call it in every turn, at least ten
  * times a second.
@@ -101,16 +101,16 @@ bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame);
 
 /* Says who has sent that reply: NULL for a node of this cluster, or as in "it is a clone". */
 void peers_note_responder(struct peers *peers, const char *stranger);
-/* The mask of the seats whose members do not respond. Their other addresses are tried. */
-void peers_note_missed(struct peers *peers, uint32_t seats);
-/* The mask of the seats for which that has begun. It changes only in peers_reconnect(). */
+/* The mask of the members that do not respond. Their other addresses are tried. */
+void peers_note_missed(struct peers *peers, uint32_t members);
+/* The mask of the members for which that has begun. It changes only in peers_reconnect(). */
 uint32_t peers_roaming(const struct peers *peers);
-/* The seat's member may be at this address, with the port of its route. */
-void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip);
+/* The member may be at this address, with the port of its route. */
+void peers_hint(struct peers *peers, uint32_t member, struct in6_addr ip);
 /* The same for the address from which the frame of the last peers_receive() came. */
-void peers_hint_caller(struct peers *peers, uint32_t seat);
+void peers_hint_caller(struct peers *peers, uint32_t member);
 
-/* The mask of the seats whose handshake shows a release that is too old. They get no frames. */
+/* The mask of the members whose handshake shows a release that is too old. They get no frames. */
 uint32_t peers_too_old(const struct peers *peers);
 /* Appends why a peer refuses this node's handshakes, and what to do. False: none does. */
 bool peers_explain(const struct peers *peers, struct error *out);

@@ -85,10 +85,11 @@ static void note_command(struct replica *replica, struct slot_run *run)
     replica->stats.writes_applied++;
     run->response.work = kv_work(replica->kv) - replica->backlog.work_before;
     replica->backlog.work_before += run->response.work;
-    bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
+    bool is_own = run->origin->member_index == self->member_index &&
+                  run->origin->boot == self->boot;
     if (is_own) {
         inflight_note_applied(&replica->inflight, run->origin->request_id);
-        replica->liveness.awaited_leader = NO_SEAT;
+        replica->liveness.awaited_leader = NO_MEMBER;
     } else {
         renewal_results_maybe_send(replica, run);
     }
@@ -106,7 +107,7 @@ static void end_slot(struct replica *replica)
     CHECK(kv_revision(replica->kv) - backlog->revision_before <= INT64_MAX);
     replica->levels.needed = backlog->run.needed_level;
     if (!slot_end(&backlog->run)) {
-        set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.seat);
+        set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.member_index);
         return;
     }
     replica->stats.batches_applied++;

@@ -5,13 +5,13 @@
 
 void checkpoints_init(struct checkpoints *checkpoints,
                       uint32_t interval,
-                      uint32_t seat,
+                      uint32_t member,
                       uint32_t voters)
 {
     CHECK(interval > 0);
     *checkpoints = (struct checkpoints){
         .interval = interval,
-        .seat = seat,
+        .member_index = member,
         .voters = voters,
     };
 }
@@ -31,9 +31,9 @@ static uint32_t row_of(const struct checkpoints *checkpoints, cs_slot slot)
     return (uint32_t)(slot / checkpoints->interval % CHECKPOINTS_KEPT);
 }
 
-static bool has_reported(const struct checkpoint *row, uint32_t seat)
+static bool has_reported(const struct checkpoint *row, uint32_t member)
 {
-    return (row->reported_mask >> seat & 1u) != 0;
+    return (row->reported_mask >> member & 1u) != 0;
 }
 
 /* A peer must not evict the rows that this node needs next, whatever slots it reports. */
@@ -49,10 +49,10 @@ static uint32_t count_others(const struct checkpoints *checkpoints,
                              struct cs_digest state)
 {
     uint32_t count = 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        count += has_reported(row, seat) && seat != checkpoints->seat &&
-                 (checkpoints->voters >> seat & 1u) != 0 &&
-                 field_same_digest(row->states[seat], state);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        count += has_reported(row, member) && member != checkpoints->member_index &&
+                 (checkpoints->voters >> member & 1u) != 0 &&
+                 field_same_digest(row->states[member], state);
     }
     return count;
 }
@@ -60,14 +60,14 @@ static uint32_t count_others(const struct checkpoints *checkpoints,
 static bool is_outvoted(const struct checkpoints *checkpoints,
                         const struct checkpoint *row)
 {
-    if (count_others(checkpoints, row, row->states[checkpoints->seat]) > 0) {
+    if (count_others(checkpoints, row, row->states[checkpoints->member_index]) > 0) {
         return false;
     }
     uint32_t voter_count = (uint32_t)__builtin_popcount(checkpoints->voters);
     uint32_t needed = voter_count > 1 ? paxos_quorum_accept(voter_count) : 2;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (has_reported(row, seat) &&
-            count_others(checkpoints, row, row->states[seat]) >= needed) {
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (has_reported(row, member) &&
+            count_others(checkpoints, row, row->states[member]) >= needed) {
             return true;
         }
     }
@@ -76,23 +76,24 @@ static bool is_outvoted(const struct checkpoints *checkpoints,
 
 static void note_differing(struct checkpoints *checkpoints, const struct checkpoint *row)
 {
-    struct cs_digest own = row->states[checkpoints->seat];
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (has_reported(row, seat)) {
-            bool is_same = field_same_digest(row->states[seat], own);
-            checkpoints->differing[seat] = is_same ? 0 : row->slot;
+    struct cs_digest own = row->states[checkpoints->member_index];
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (has_reported(row, member)) {
+            bool is_same = field_same_digest(row->states[member], own);
+            checkpoints->differing[member] = is_same ? 0 : row->slot;
         }
     }
 }
 
 bool checkpoints_note(struct checkpoints *checkpoints,
-                      uint32_t seat,
+                      uint32_t member,
                       cs_slot slot,
                       struct cs_digest state)
 {
-    bool is_own = seat == checkpoints->seat;
-    if (slot < checkpoints->differing[seat]) {
-        checkpoints->differing[seat] = 0; // the seat has restarted from an earlier slot
+    bool is_own = member == checkpoints->member_index;
+    if (slot < checkpoints->differing[member]) {
+        // the member has restarted from an earlier slot
+        checkpoints->differing[member] = 0;
     }
     if (slot == 0 || !checkpoints_has(checkpoints, slot) ||
         (!is_own && !is_near(checkpoints, slot))) {
@@ -103,21 +104,21 @@ bool checkpoints_note(struct checkpoints *checkpoints,
     if (row->slot != slot) {
         *row = (struct checkpoint){.slot = slot};
     }
-    row->states[seat] = state;
-    row->reported_mask |= 1u << seat;
+    row->states[member] = state;
+    row->reported_mask |= 1u << member;
     checkpoints->applied = is_own ? slot : checkpoints->applied;
-    if (!has_reported(row, checkpoints->seat)) {
+    if (!has_reported(row, checkpoints->member_index)) {
         return false; // this node has not reached the checkpoint yet
     }
     note_differing(checkpoints, row);
     return is_outvoted(checkpoints, row);
 }
 
-void checkpoints_forget(struct checkpoints *checkpoints, uint32_t seat)
+void checkpoints_forget(struct checkpoints *checkpoints, uint32_t member)
 {
-    checkpoints->differing[seat] = 0;
+    checkpoints->differing[member] = 0;
     for (uint32_t i = 0; i < CHECKPOINTS_KEPT; i++) {
-        checkpoints->table[i].reported_mask &= ~(1u << seat);
+        checkpoints->table[i].reported_mask &= ~(1u << member);
     }
 }
 
@@ -126,7 +127,7 @@ cs_slot checkpoints_last(const struct checkpoints *checkpoints,
 {
     cs_slot slot = checkpoints->applied;
     const struct checkpoint *row = &checkpoints->table[row_of(checkpoints, slot)];
-    bool exists = row->slot == slot && has_reported(row, checkpoints->seat);
-    *out_state = exists ? row->states[checkpoints->seat] : (struct cs_digest){0};
+    bool exists = row->slot == slot && has_reported(row, checkpoints->member_index);
+    *out_state = exists ? row->states[checkpoints->member_index] : (struct cs_digest){0};
     return exists ? slot : 0;
 }

@@ -21,22 +21,22 @@ enum {
 
 struct checkpoint {
     cs_slot slot;
-    uint32_t reported_mask; // seats whose digest is known
+    uint32_t reported_mask; // members whose digest is known
     struct cs_digest states[PAXOS_MEMBERS_MAX];
 };
 
 struct checkpoints {
     uint32_t interval;
-    uint32_t seat;   // of this node
-    uint32_t voters; // mask; the caller keeps it up to date
+    uint32_t member_index; // of this node
+    uint32_t voters;       // mask; the caller keeps it up to date
     struct checkpoint table[CHECKPOINTS_KEPT];
     cs_slot applied; // this node's last checkpoint, or the slot that it loaded
-    cs_slot differing[PAXOS_MEMBERS_MAX]; // by seat; 0: the states are equal
+    cs_slot differing[PAXOS_MEMBERS_MAX]; // by member index; 0: the states are equal
 };
 
 void checkpoints_init(struct checkpoints *checkpoints,
                       uint32_t interval,
-                      uint32_t seat,
+                      uint32_t member,
                       uint32_t voters);
 
 /* This node has loaded the state after a slot. */
@@ -45,17 +45,17 @@ void checkpoints_begin(struct checkpoints *checkpoints, cs_slot slot);
 bool checkpoints_has(const struct checkpoints *checkpoints, cs_slot slot);
 
 /*
- * Records a seat's digest after a checkpoint; slot 0 means that it has passed none yet. Returns
+ * Records a member's digest after a checkpoint; slot 0 means that it has passed none yet. Returns
  * true if this node is outvoted: a quorum of other voters, and at least two, agree on a different
  * state, and no other voter agrees with this node. So one faulty node cannot outvote another.
  */
 bool checkpoints_note(struct checkpoints *checkpoints,
-                      uint32_t seat,
+                      uint32_t member,
                       cs_slot slot,
                       struct cs_digest state);
 
-/* Drops the digests of another seat. */
-void checkpoints_forget(struct checkpoints *checkpoints, uint32_t seat);
+/* Drops the digests of another member. */
+void checkpoints_forget(struct checkpoints *checkpoints, uint32_t member);
 
 /* This node's last checkpoint and its state there; 0: it has passed none yet. */
 cs_slot checkpoints_last(const struct checkpoints *checkpoints,

@@ -12,7 +12,7 @@
 enum { CHORES_REPORT_MS = 100 }; // between a voter's reports that it writes a snapshot
 
 struct chores_facts {
-    uint32_t seat;
+    uint32_t member_index;
     uint32_t voters;         // mask
     uint64_t log_time_ms;    // the clock that all nodes share
     uint64_t peer_saving_ms; // since another voter last reported a snapshot

@@ -10,32 +10,34 @@ const struct replica_settings *replica_settings_of(const struct replica *replica
     return &replica->settings;
 }
 
-const struct card *replica_card(const struct replica *replica, uint32_t seat)
+const struct member_info *replica_member_info(const struct replica *replica,
+                                              uint32_t member)
 {
-    static const struct card NONE;
-    return seat < PAXOS_MEMBERS_MAX ? &replica->members.book.cards[seat] : &NONE;
+    static const struct member_info NONE;
+    return member < PAXOS_MEMBERS_MAX ? &replica->members.address_book.infos[member]
+                                      : &NONE;
 }
 
-const struct address_book *replica_book(const struct replica *replica)
+const struct address_book *replica_address_book(const struct replica *replica)
 {
-    return &replica->members.book;
+    return &replica->members.address_book;
 }
 
-const char *replica_name(const struct replica *replica, uint32_t seat)
+const char *replica_name(const struct replica *replica, uint32_t member)
 {
-    const char *name = replica_card(replica, seat)->name;
+    const char *name = replica_member_info(replica, member)->name;
     return name[0] != '\0' ? name : "?";
 }
 
 const char *replica_own_name(const struct replica *replica)
 {
-    return replica_name(replica, replica->settings.core.seat);
+    return replica_name(replica, replica->settings.core.member_index);
 }
 
 const char *replica_leader_name(const struct replica *replica)
 {
-    return replica->view.leader_seat != NO_SEAT
-               ? replica_name(replica, replica->view.leader_seat)
+    return replica->view.leader_index != NO_MEMBER
+               ? replica_name(replica, replica->view.leader_index)
                : NULL;
 }
 
@@ -158,7 +160,7 @@ struct replica_storage replica_storage_of(const struct replica *replica)
         .is_saving = saving->stage != SAVE_NONE,
         .is_saving_paused = replica->now_ms < saving->retry_at_ms,
         .receive_slot = replica->receiver.slot,
-        .receive_seat = replica->receiver.slot_seat,
+        .receive_member = replica->receiver.slot_member,
         .receive_offset = replica->receiver.offset,
         .receive_bytes = replica->receiver.file_bytes,
     };

@@ -10,12 +10,12 @@
 #include "kv/kv.h"
 #include "replica/rejoin.h"
 #include "wal/wal.h"
-#include "wire/card.h"
 #include "wire/exposition.h"
+#include "wire/member_info.h"
 
 #include <consens/paxos.h>
 
-#define NO_SEAT ((uint32_t)PAXOS_MEMBERS_MAX)
+#define NO_MEMBER ((uint32_t)PAXOS_MEMBERS_MAX)
 
 enum {
     QUORUM_PATIENCE_MS = 1000, // how long requests wait for a quorum that is not heard
@@ -28,11 +28,11 @@ struct replica;
 
 struct replica_settings {
     struct paxos_settings core;
-    // Read only during replica_new(). It has this node's card, which gets core.incarnation and
-    // core.boot. A digest in core.names that is 0 is taken from the card of its seat.
-    const struct address_book *book;
-    // With core.has_moved: its card of the last run, if that ended with a clean stop (Z9).
-    struct card stopped;
+    // Read only during replica_new(). It has this node's member info, which gets core.incarnation
+    // and core.boot. A digest in core.names that is 0 is taken from that member's info.
+    const struct address_book *address_book;
+    // With core.has_moved: its info of the last run, if that ended with a clean stop (Z9).
+    struct member_info stopped;
     // Limit the node's own requests, and separately the writes that peers have forwarded.
     uint32_t requests_waiting_max;
     uint64_t request_bytes_waiting_max;
@@ -57,7 +57,7 @@ struct replica_settings {
     uint64_t quota_bytes; // etcd's limit, which excludes kv_etcd_quota_bytes(); 0: none
     uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
     const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
-    const char *swap_advice;      // why that waits, or ""; the node keeps it current
+    const char *takeover_advice;  // why that waits, or ""; the node keeps it current
     struct rejoin rejoin;         // the replica updates its copy
     bool expects_returning; // server/rejoin: former members may start on old volumes
     bool is_unlisted;       // the list of founders omits this node; for messages only
@@ -66,16 +66,17 @@ struct replica_settings {
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);
-/* Never NULL; its name is "" while it is unknown. A vacated seat keeps its last card. */
-const struct card *replica_card(const struct replica *replica, uint32_t seat);
+/* Never NULL; its name is "" while it is unknown. A vacated index keeps its last info. */
+const struct member_info *replica_member_info(const struct replica *replica,
+                                              uint32_t member);
 const struct rejoin *replica_rejoin(const struct replica *replica);
 /* Until then, the node tells its peers that their cluster has been serving (Z16). */
 void replica_stay_until(struct replica *replica, uint64_t until_ms);
-const struct address_book *replica_book(const struct replica *replica);
+const struct address_book *replica_address_book(const struct replica *replica);
 /* The address from which a silent member calls, if this node refuses to dial it (Z9); or NULL. */
-const char *replica_refused_address(const struct replica *replica, uint32_t seat);
-/* The name on that card, or "?". */
-const char *replica_name(const struct replica *replica, uint32_t seat);
+const char *replica_refused_address(const struct replica *replica, uint32_t member);
+/* The name in that info, or "?". */
+const char *replica_name(const struct replica *replica, uint32_t member);
 const char *replica_own_name(const struct replica *replica);
 /* NULL: no leader is known. */
 const char *replica_leader_name(const struct replica *replica);
@@ -158,7 +159,7 @@ struct state_limit {
     uint64_t bytes_max; // of kv_bytes(); UINT64_MAX: none
     bool is_for_disk;   // the disk sets the limit, not the memory
     bool is_confined;   // ... because other files have filled it (W9)
-    uint32_t seat;
+    uint32_t member_index;
 };
 
 /* The smallest limit among the voters that are heard (S9). */
@@ -186,7 +187,7 @@ struct replica_stats {
     struct timings syncs;    // of the log
     uint64_t log_bytes;      // written
     uint64_t leader_changes; // the first leader counts
-    uint32_t leader_seat;    // of the last one
+    uint32_t leader_index;   // of the last one
     struct peer_stats peers[PAXOS_MEMBERS_MAX];
 };
 
@@ -214,7 +215,7 @@ struct replica_storage {
     bool is_saving;
     bool is_saving_paused; // after a failure
     cs_slot receive_slot;  // of the snapshot that is being received; 0: none
-    uint32_t receive_seat;
+    uint32_t receive_member;
     uint64_t receive_offset;
     uint64_t receive_bytes;
 };
@@ -231,7 +232,7 @@ struct wal_base replica_next_base(const struct replica *replica, uint64_t *out_r
 uint32_t replica_too_old(const struct replica *replica);
 /* Why a frame of another release was recently refused, or NULL. Its sender is unknown. */
 const char *replica_other_release(const struct replica *replica);
-/* The seats whose state differed from this node's at the last comparison (S8). */
+/* The members whose state differed from this node's at the last comparison (S8). */
 uint32_t replica_differing(const struct replica *replica);
 /* The slots that are lost on disk and under repair, or that caused PAXOS_HALT_LOST; 0: none. */
 void replica_lost_slots(const struct replica *replica,

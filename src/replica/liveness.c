@@ -12,8 +12,8 @@ bool replica_hears_quorum(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
     // A leader that is heard hears a quorum, even if this node does not.
-    bool is_led =
-        view->leader_seat != NO_SEAT && view->leader_seat != replica->settings.core.seat;
+    bool is_led = view->leader_index != NO_MEMBER &&
+                  view->leader_index != replica->settings.core.member_index;
     // While the cluster forms, requests wait for it up to their deadline.
     return view->quorum_heard || is_led || view->role == PAXOS_FORMING;
 }
@@ -49,7 +49,7 @@ static bool has_missed_leader(const struct replica *replica, uint64_t patience_m
 {
     patience_ms = larger(patience_ms, find_wait_ms(replica)) + BRIDGED_MS;
     const struct replica_liveness *liveness = &replica->liveness;
-    return liveness->missed_leader != NO_SEAT &&
+    return liveness->missed_leader != NO_MEMBER &&
            replica->now_ms >= liveness->missed_ms + patience_ms;
 }
 
@@ -88,25 +88,25 @@ static bool awaits_entries(const struct replica *replica)
 }
 
 /*
- * The seat of a leader that works but does not serve this node, or NO_SEAT. Hearing it is not
- * enough: heartbeats have their own connection, and may pass while entries or writes do not.
+ * The member index of a leader that works but does not serve this node, or NO_MEMBER. Hearing it is
+ * not enough: heartbeats have their own connection, and may pass while entries or writes do not.
  */
 static uint32_t find_missed_leader(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
-    // Heartbeats name the successor, but only a Nack or its Prepare ends this node's ballot.
+    // Heartbeats name the transferee, but only a Nack or its Prepare ends this node's ballot.
     bool is_outbid = (view->role == PAXOS_PREPARING || view->role == PAXOS_LEADER) &&
                      paxos_ballot_compare(view->leader, view->promised) > 0;
     if (view->role != PAXOS_FOLLOWER && !is_outbid) {
-        return NO_SEAT;
+        return NO_MEMBER;
     }
-    if (view->leader_seat == NO_SEAT || is_outbid) {
+    if (view->leader_index == NO_MEMBER || is_outbid) {
         return paxos_leader_of_peers(replica->core);
     }
     bool is_unfed =
         replica->now_ms >= replica->liveness.fed_ms + UNFED_WAITS * find_wait_ms(replica);
-    return is_unfed || forward_disconnected_ms(replica) != UINT64_MAX ? view->leader_seat
-                                                                      : NO_SEAT;
+    return is_unfed || forward_disconnected_ms(replica) != UINT64_MAX ? view->leader_index
+                                                                      : NO_MEMBER;
 }
 
 /*
@@ -117,9 +117,9 @@ static uint32_t find_missed_leader(const struct replica *replica)
 static bool still_awaits_results(const struct replica *replica)
 {
     const struct replica_liveness *liveness = &replica->liveness;
-    bool is_same = liveness->missed_leader == NO_SEAT ||
+    bool is_same = liveness->missed_leader == NO_MEMBER ||
                    liveness->missed_leader == liveness->awaited_leader;
-    return liveness->awaited_leader != NO_SEAT && is_same &&
+    return liveness->awaited_leader != NO_MEMBER && is_same &&
            replica->writes.own_count + replica->inflight.count > 0;
 }
 
@@ -144,13 +144,13 @@ void liveness_note_step(struct replica *replica,
     liveness->missed_leader = find_missed_leader(replica);
     if (!liveness->is_in_outage && !still_awaits_results(replica)) {
         liveness->missed_ms = replica->now_ms;
-        liveness->awaited_leader = NO_SEAT;
+        liveness->awaited_leader = NO_MEMBER;
     }
-    if (liveness->missed_leader != NO_SEAT) {
+    if (liveness->missed_leader != NO_MEMBER) {
         liveness->awaited_leader = liveness->missed_leader;
     }
     liveness->is_in_outage =
-        liveness->missed_leader != NO_SEAT || (liveness->is_in_outage && !is_fed);
+        liveness->missed_leader != NO_MEMBER || (liveness->is_in_outage && !is_fed);
     // On a flapping link that time runs on while the heartbeats fail too.
     liveness->missed_ms = smaller(liveness->missed_ms, forward_disconnected_ms(replica));
 }

@@ -27,15 +27,15 @@ static void trace(const struct replica *replica, uint32_t kind, uint32_t peer)
 
 /* ---- asking the other nodes ---- */
 
-static void ask(struct replica *replica, uint32_t seat)
+static void ask(struct replica *replica, uint32_t member)
 {
     struct log_repair *repair = &replica->repair;
     struct paxos_message message = {0};
-    paxos_stamp(replica->core, PAXOS_FETCH, seat, &message);
+    paxos_stamp(replica->core, PAXOS_FETCH, member, &message);
     message.fetch.first = repair->fault.first;
     message.fetch.last = repair->fault.last;
     message.fetch.for_repair = 1;
-    repair->search.seat = seat;
+    repair->search.member_index = member;
     repair->search.asked_ms = replica->now_ms;
     output_send(replica, &message);
 }
@@ -46,7 +46,7 @@ static void ask_next(struct replica *replica, uint32_t skipped)
     struct search *search = &replica->repair.search;
     uint32_t peers = replica->view.peers;
     if (search_next(search, peers, search->lacking, skipped, replica->now_ms)) {
-        ask(replica, search->seat);
+        ask(replica, search->member_index);
     }
 }
 
@@ -72,7 +72,7 @@ void log_repair_begin(struct replica *replica, const struct wal_fault *fault)
         saves_hurry(replica);
     }
     search_succeed(&repair->search);
-    trace(replica, PAXOS_TRACE_DAMAGED, replica->settings.core.seat);
+    trace(replica, PAXOS_TRACE_DAMAGED, replica->settings.core.member_index);
     ask_next(replica, 0);
 }
 
@@ -253,10 +253,10 @@ void log_repair_tick(struct replica *replica)
                      replica->applied + replica->backlog.count < repair->fault.first;
     if (is_needed && search_has_failed(&repair->search, replica->now_ms) &&
         replica->halt == PAXOS_HALT_NONE) {
-        set_halt(replica, PAXOS_HALT_LOST, replica->settings.core.seat);
+        set_halt(replica, PAXOS_HALT_LOST, replica->settings.core.member_index);
     }
     if (is_searching(replica) && replica->halt == PAXOS_HALT_NONE &&
-        output_is_overdue(replica, repair->search.seat,
+        output_is_overdue(replica, repair->search.member_index,
                           repair->search.asked_ms + replica->settings.core.resend_ms)) {
         // Ask the nodes that lacked the slots again, too: they may have a copy by now, and a silent
         // node may never respond.

@@ -10,27 +10,27 @@ static bool is_old_cluster_call(const struct replica *replica,
 {
     const struct paxos_settings *settings = &replica->settings.core;
     const struct paxos_config *own = paxos_config_of(replica->core);
-    const struct paxos_config *other = &message->roster.config;
+    const struct paxos_config *other = &message->config_message.config;
     // A restored cluster ignores all calls by itself.
-    if (message->type != PAXOS_ROSTER || message->roster.is_reply != 0 ||
+    if (message->type != PAXOS_CONFIG || message->config_message.is_reply != 0 ||
         own->started == 0 || settings->is_restored || id_is_none(other->cluster_id) ||
         id_equal(other->cluster_id, own->cluster_id)) {
         return false;
     }
-    uint32_t seat = paxos_config_find(other, settings->names[settings->seat]);
-    return seat < PAXOS_MEMBERS_MAX && paxos_config_voters(other) == 1u << seat;
+    uint32_t member = paxos_config_find(other, settings->names[settings->member_index]);
+    return member < PAXOS_MEMBERS_MAX && paxos_config_voters(other) == 1u << member;
 }
 
 static bool is_reply_of_successor(const struct replica *replica,
                                   const struct paxos_message *message)
 {
     const struct paxos_config *own = paxos_config_of(replica->core);
-    return message->type == PAXOS_ROSTER && message->roster.is_reply != 0 &&
+    return message->type == PAXOS_CONFIG && message->config_message.is_reply != 0 &&
            own->started != 0 && !id_is_none(message->cluster_id) &&
            !id_equal(message->cluster_id, own->cluster_id) &&
            message->from < PAXOS_MEMBERS_MAX &&
            paxos_config_voters(own) == 1u << message->from &&
-           message->roster.name == own->name[message->from];
+           message->config_message.name == own->name[message->from];
 }
 
 bool old_cluster_calls_admit(struct replica *replica, const struct paxos_message *message)

@@ -50,7 +50,7 @@ bool origin_is_one(struct paxos_id id);
 bool origin_has_chosen_jump(struct paxos_id id);
 
 /*
- * The id that seat 0 gives the cluster when it forms. `site` is a digest of the nodes' addresses,
+ * The id that member 0 gives the cluster when it forms. `site` is a digest of the nodes' addresses,
  * and `wall_us` is Unix time.
  */
 struct paxos_id origin_draw_cluster_id(struct paxos_id origin,

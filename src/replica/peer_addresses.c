@@ -1,6 +1,6 @@
 /*
  * peer_addresses.c - decides at which addresses a silent peer is looked for, because a member may
- * have moved. A card holds the addresses that a member states for itself.
+ * have moved. The member info holds the addresses that a member states for itself.
  */
 #include "replica/peer_addresses.h"
 
@@ -22,63 +22,66 @@ struct frame_sender replica_last_sender(const struct replica *replica)
 
 uint32_t replica_missed_peers(const struct replica *replica)
 {
-    uint32_t missed = ~paxos_answering_of(replica->core, replica->settings.core.seat);
+    uint32_t missed =
+        ~paxos_answering_of(replica->core, replica->settings.core.member_index);
     // There are no heartbeats yet.
-    for (uint32_t seat = 0; replica->view.role == PAXOS_FORMING && seat < NO_SEAT;
-         seat++) {
-        const struct paxos_sight sight = paxos_sight_of(replica->core, seat);
-        if (sight.is_seen && replica->now_ms < sight.seen_ms + MET_MS) {
-            missed &= ~(1u << seat);
+    for (uint32_t member = 0; replica->view.role == PAXOS_FORMING && member < NO_MEMBER;
+         member++) {
+        const struct paxos_peer_status status =
+            paxos_peer_status_of(replica->core, member);
+        if (status.is_seen && replica->now_ms < status.seen_ms + MET_MS) {
+            missed &= ~(1u << member);
         }
     }
     return missed;
 }
 
-void replica_note_roaming(struct replica *replica, uint32_t seats)
+void replica_note_roaming(struct replica *replica, uint32_t members)
 {
-    replica->members.roaming = seats;
+    replica->members.roaming = members;
 }
 
-void replica_note_too_old(struct replica *replica, uint32_t seats)
+void replica_note_too_old(struct replica *replica, uint32_t members)
 {
-    replica->members.too_old = seats;
+    replica->members.too_old = members;
 }
 
 /* ---- callers ---- */
 
 /* True if the member has been heard since it last responded, so only the way to it is broken. */
-static bool lives_elsewhere(const struct replica *replica, uint32_t seat)
+static bool lives_elsewhere(const struct replica *replica, uint32_t member)
 {
-    return paxos_member_of(replica->core, seat).heard_ms >
-               replica->members.contacts[seat].answered_ms + OUTLIVED_MS &&
-           !paxos_move_of(replica->core, seat).is_silent;
+    return paxos_member_of(replica->core, member).heard_ms >
+               replica->members.contacts[member].answered_ms + OUTLIVED_MS &&
+           !paxos_move_of(replica->core, member).is_silent;
 }
 
 bool peer_addresses_admit(struct replica *replica, const struct paxos_message *message)
 {
-    uint32_t seat = message->from;
+    uint32_t member = message->from;
     bool is_response = message->type == PAXOS_HELLO_REPLY || paxos_is_reply(message);
-    if (!is_response || seat >= NO_SEAT || !mask_has(replica->members.roaming, seat)) {
+    if (!is_response || member >= NO_MEMBER ||
+        !mask_has(replica->members.roaming, member)) {
         return true;
     }
-    uint64_t boot = paxos_member_of(replica->core, seat).boot;
-    bool is_clone =
-        boot != 0 && message->boot > boot &&
-        id_equal(message->from_incarnation, replica->members.contacts[seat].directory) &&
-        lives_elsewhere(replica, seat);
+    uint64_t boot = paxos_member_of(replica->core, member).boot;
+    bool is_clone = boot != 0 && message->boot > boot &&
+                    id_equal(message->from_incarnation,
+                             replica->members.contacts[member].directory) &&
+                    lives_elsewhere(replica, member);
     replica->members.sender.kinship = is_clone ? KIN_CLONE : KIN_UNKNOWN;
     return !is_clone;
 }
 
-/* members.c judges a rival, because that needs its cards. */
+/* members.c judges an unconfirmed process, because that needs its member info. */
 static bool is_trusted_caller(const struct replica *replica,
                               const struct paxos_message *message)
 {
-    uint32_t seat = message->from;
-    const struct paxos_route *route = &replica->members.contacts[seat].route;
+    uint32_t member = message->from;
+    const struct paxos_route *route = &replica->members.contacts[member].route;
     if (id_is_none(route->incarnation)) { // this node knows no cluster yet
-        return route->name != 0 && message->to == replica->settings.core.seat &&
-               paxos_move_of(replica->core, seat).is_silent;
+        return route->name != 0 && message->to == replica->settings.core.member_index &&
+               paxos_move_of(replica->core, member).is_silent;
     }
     if (!id_equal(message->from_incarnation, route->incarnation)) {
         return false;
@@ -86,7 +89,7 @@ static bool is_trusted_caller(const struct replica *replica,
     if (route->is_applicant) { // a copy of a directory could be a stray one (Z9)
         return id_is_none(message->cluster_id);
     }
-    uint64_t boot = paxos_member_of(replica->core, seat).boot;
+    uint64_t boot = paxos_member_of(replica->core, member).boot;
     return boot == 0 || message->boot == boot;
 }
 
@@ -95,15 +98,15 @@ void peer_addresses_note_message(struct replica *replica,
 {
     struct frame_sender *sender = &replica->members.sender;
     struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
-    bool is_roster = message->type == PAXOS_ROSTER;
+    bool is_config = message->type == PAXOS_CONFIG;
     bool are_known = !id_is_none(own) && !id_is_none(message->cluster_id);
     bool is_foreign = are_known && !id_equal(own, message->cluster_id);
-    if (is_roster && paxos_is_reply(message)) {
+    if (is_config && paxos_is_reply(message)) {
         sender->kinship = is_foreign  ? KIN_FOREIGN
                           : are_known ? KIN_OF_CLUSTER
                                       : KIN_UNKNOWN;
-    } else if ((is_roster || message->type == PAXOS_HELLO) && message->from < NO_SEAT) {
-        sender->seat = message->from;
+    } else if ((is_config || message->type == PAXOS_HELLO) && message->from < NO_MEMBER) {
+        sender->member_index = message->from;
         sender->may_be_dialed =
             !is_foreign && mask_has(replica_missed_peers(replica), message->from) &&
             (sender->may_be_dialed || is_trusted_caller(replica, message));
@@ -113,7 +116,7 @@ void peer_addresses_note_message(struct replica *replica,
 /* ---- the stated address as a fallback for the one in the settings (Z9) ---- */
 
 /*
- * Switches between the address from the settings and that of the member's card (the fallback) after
+ * Switches between the address from the settings and that of the member's info (the fallback) after
  * TURN_MS without a response, since either may be the wrong one. Returns true if it did.
  */
 static bool maybe_alternate(struct contact *contact, uint64_t now_ms)
@@ -127,45 +130,45 @@ static bool maybe_alternate(struct contact *contact, uint64_t now_ms)
 }
 
 /*
- * The member has sent its card, so it is running. If it still does not respond at the dialed
+ * The member has sent its info, so it is running. If it still does not respond at the dialed
  * address, that address is suspect, and the other one gets a turn.
  */
-void peer_addresses_note_call(struct replica *replica, uint32_t seat)
+void peer_addresses_note_call(struct replica *replica, uint32_t member)
 {
-    const struct address_book *book = &replica->members.book;
-    const struct card *card = &book->cards[seat];
-    struct contact *contact = &replica->members.contacts[seat];
+    const struct address_book *address_book = &replica->members.address_book;
+    const struct member_info *info = &address_book->infos[member];
+    struct contact *contact = &replica->members.contacts[member];
     if (replica->now_ms >= contact->called_ms + CALLS_MS) {
         contact->turn_ms = replica->now_ms; // an outage says nothing about the address
     }
     contact->called_ms = replica->now_ms;
-    if (card->peer[0] != '\0' && strcmp(card->peer, book->dialed[seat]) != 0) {
+    if (info->peer[0] != '\0' && strcmp(info->peer, address_book->dialed[member]) != 0) {
         (void)maybe_alternate(contact, replica->now_ms);
     }
 }
 
-/* Returns to the address from the settings if the card's stays silent too. True if it did. */
-bool peer_addresses_maybe_end_fallback(struct replica *replica, uint32_t seat)
+/* Returns to the address from the settings if the stated one stays silent too. True if it did. */
+bool peer_addresses_maybe_end_fallback(struct replica *replica, uint32_t member)
 {
-    struct contact *contact = &replica->members.contacts[seat];
+    struct contact *contact = &replica->members.contacts[member];
     return contact->uses_fallback && maybe_alternate(contact, replica->now_ms);
 }
 
 /* ---- the URL of --join ---- */
 
-const char *peer_addresses_told(const struct replica *replica, uint32_t seat)
+const char *peer_addresses_told(const struct replica *replica, uint32_t member)
 {
-    const struct told *told = &replica->members.contacts[seat].told;
+    const struct told *told = &replica->members.contacts[member].told;
     return replica->now_ms < told->until_ms &&
-                   paxos_move_of(replica->core, seat).is_silent
+                   paxos_move_of(replica->core, member).is_silent
                ? told->address
                : NULL;
 }
 
-const char *replica_peer_address(const struct replica *replica, uint32_t seat)
+const char *replica_peer_address(const struct replica *replica, uint32_t member)
 {
-    const char *told = peer_addresses_told(replica, seat);
-    return told != NULL ? told : replica_card(replica, seat)->peer;
+    const char *told = peer_addresses_told(replica, member);
+    return told != NULL ? told : replica_member_info(replica, member)->peer;
 }
 
 uint32_t replica_tell_address(struct replica *replica,
@@ -173,22 +176,22 @@ uint32_t replica_tell_address(struct replica *replica,
                               const char *address,
                               bool is_own)
 {
-    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
-        const struct card *card = &replica->members.book.cards[seat];
-        struct told *told = &replica->members.contacts[seat].told;
-        if (!mask_has(replica->view.peers, seat) || strcmp(card->name, name) != 0 ||
-            !paxos_move_of(replica->core, seat).is_silent) {
+    for (uint32_t member = 0; member < NO_MEMBER; member++) {
+        const struct member_info *info = &replica->members.address_book.infos[member];
+        struct told *told = &replica->members.contacts[member].told;
+        if (!mask_has(replica->view.peers, member) || strcmp(info->name, name) != 0 ||
+            !paxos_move_of(replica->core, member).is_silent) {
             continue;
         }
-        bool is_news = address[0] != '\0' && strcmp(address, card->peer) != 0;
+        bool is_news = address[0] != '\0' && strcmp(address, info->peer) != 0;
         if (is_own || (is_news && replica->now_ms >= told->own_until_ms)) {
             (void)snprintf(told->address, sizeof told->address, "%s", address);
             told->until_ms = is_news ? replica->now_ms + PEER_ADDRESSES_TOLD_MS : 0;
             told->own_until_ms = is_own ? replica->now_ms + PEER_ADDRESSES_TOLD_MS : 0;
         }
-        return seat;
+        return member;
     }
-    return NO_SEAT;
+    return NO_MEMBER;
 }
 
 /* ---- after a start (H2) ---- */
@@ -197,15 +200,15 @@ uint32_t replica_tell_address(struct replica *replica,
 static uint32_t find_unreached(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
-    uint32_t own = replica->settings.core.seat;
+    uint32_t own = replica->settings.core.member_index;
     uint32_t reached = paxos_answering_of(replica->core, own) | 1u << own;
-    uint32_t witnesses = view->leader_seat == own ? view->voters & reached & ~(1u << own)
-                                                  : 1u << view->leader_seat;
+    uint32_t witnesses = view->leader_index == own ? view->voters & reached & ~(1u << own)
+                                                   : 1u << view->leader_index;
     uint32_t heard = 0;
-    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
-        if (mask_has(witnesses, seat)) {
-            uint32_t answering = paxos_answering_of(replica->core, seat);
-            heard |= answering != 0 ? answering | 1u << seat : view->voters;
+    for (uint32_t member = 0; member < NO_MEMBER; member++) {
+        if (mask_has(witnesses, member)) {
+            uint32_t answering = paxos_answering_of(replica->core, member);
+            heard |= answering != 0 ? answering | 1u << member : view->voters;
         }
     }
     return heard & view->voters & ~reached;
@@ -213,22 +216,24 @@ static uint32_t find_unreached(const struct replica *replica)
 
 uint32_t replica_awaited_voters(const struct replica *replica)
 {
-    bool is_over = replica->members.is_in_touch || replica->view.leader_seat == NO_SEAT;
+    bool is_over =
+        replica->members.is_in_touch || replica->view.leader_index == NO_MEMBER;
     return is_over ? 0 : find_unreached(replica);
 }
 
 void peer_addresses_note_step(struct replica *replica)
 {
     struct members *members = &replica->members;
-    uint32_t answering = paxos_answering_of(replica->core, replica->settings.core.seat);
-    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
-        struct contact *contact = &members->contacts[seat];
-        if (mask_has(answering, seat) || contact->answered_ms == 0) {
+    uint32_t answering =
+        paxos_answering_of(replica->core, replica->settings.core.member_index);
+    for (uint32_t member = 0; member < NO_MEMBER; member++) {
+        struct contact *contact = &members->contacts[member];
+        if (mask_has(answering, member) || contact->answered_ms == 0) {
             contact->answered_ms = replica->now_ms;
             contact->told.until_ms = 0;
         }
     }
-    if (members->is_in_touch || replica->view.leader_seat == NO_SEAT ||
+    if (members->is_in_touch || replica->view.leader_index == NO_MEMBER ||
         replica->view.role < PAXOS_FOLLOWER) {
         return;
     }

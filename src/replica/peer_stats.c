@@ -50,18 +50,18 @@ static uint32_t sender_of(const struct wire_frame *frame)
     case WIRE_REPORT:
         return frame->report.from;
     default:
-        return NO_SEAT;
+        return NO_MEMBER;
     }
 }
 
 void peer_stats_note_received(struct replica *replica, size_t frame_bytes)
 {
     const struct wire_frame *frame = &replica->frame;
-    uint32_t seat = sender_of(frame);
-    if (seat >= NO_SEAT) {
+    uint32_t member = sender_of(frame);
+    if (member >= NO_MEMBER) {
         return;
     }
-    struct peer_stats *peer = &replica->stats.peers[seat];
+    struct peer_stats *peer = &replica->stats.peers[member];
     peer->received_bytes += frame_bytes;
     if (frame->kind == WIRE_CORE && frame->core.type == PAXOS_HEARTBEAT_REPLY &&
         paxos_is_urgent(&frame->core)) {
@@ -74,11 +74,11 @@ void peer_stats_note_leader(struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
     struct replica_stats *stats = &replica->stats;
-    bool is_new = stats->leader_changes == 0 || view->leader_seat != stats->leader_seat;
-    if (is_new && view->leader_seat != NO_SEAT &&
+    bool is_new = stats->leader_changes == 0 || view->leader_index != stats->leader_index;
+    if (is_new && view->leader_index != NO_MEMBER &&
         ballot_is(view->accepted, view->leader)) {
         stats->leader_changes++;
-        stats->leader_seat = view->leader_seat;
+        stats->leader_index = view->leader_index;
     }
 }
 
@@ -94,9 +94,9 @@ uint32_t replica_count_pending(const struct replica *replica)
 uint64_t replica_commit_ms(const struct replica *replica)
 {
     uint64_t trip_us = 0;
-    for (uint32_t seat = 0; replica->view.voters >> seat != 0; seat++) {
-        if (mask_has(replica->view.voters, seat)) {
-            trip_us = larger(trip_us, replica->stats.peers[seat].least_us);
+    for (uint32_t member = 0; replica->view.voters >> member != 0; member++) {
+        if (mask_has(replica->view.voters, member)) {
+            trip_us = larger(trip_us, replica->stats.peers[member].least_us);
         }
     }
     return trip_us / 1000 + paxos_usual_sync_ms(replica->core);

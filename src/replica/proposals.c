@@ -21,7 +21,7 @@ struct write_item *replica_new_write(struct replica *replica,
                                      uint64_t request_id)
 {
     const struct command_origin origin = {
-        .seat = replica->settings.core.seat,
+        .member_index = replica->settings.core.member_index,
         .boot = replica->settings.core.boot,
         .request_id = request_id,
     };
@@ -86,7 +86,7 @@ static bool propose_batch(struct replica *replica)
           ballot_is(replica->forwarding.taken_ballot, replica->view.promised));
     struct write_pack pack = write_queue_pack(&replica->writes, &replica->settings);
     cs_slot slot = effects_propose(replica, &replica->writes.builder.bytes,
-                                   pack.seats_mask | replica->inflight.slot_seats);
+                                   pack.members_mask | replica->inflight.slot_members);
     if (slot == 0) {
         return false;
     }
@@ -94,7 +94,7 @@ static bool propose_batch(struct replica *replica)
     renewals_note_proposed(replica, slot, pack.count);
     note_proposed(replica, pack.count);
     write_quota_note_proposed(replica, pack.count, pack.payload.bytes);
-    replica->inflight.slot_seats = 0;
+    replica->inflight.slot_members = 0;
     replica->gather_until_ms = replica->now_ms + find_gather_ms(replica);
     return true;
 }
@@ -121,8 +121,9 @@ uint64_t proposals_next_batch_ms(const struct replica *replica)
 
 static void propose_queue(struct replica *replica)
 {
-    while ((!TAILQ_EMPTY(&replica->writes.items) || replica->inflight.slot_seats != 0) &&
-           replica->view.can_propose && replica->backlog.count == 0) {
+    while (
+        (!TAILQ_EMPTY(&replica->writes.items) || replica->inflight.slot_members != 0) &&
+        replica->view.can_propose && replica->backlog.count == 0) {
         if (is_gathering(replica) || !propose_batch(replica)) {
             return;
         }
@@ -135,9 +136,9 @@ static void propose_queue(struct replica *replica)
 static uint32_t find_common_level(const struct replica *replica)
 {
     uint32_t common = UINT32_MAX;
-    for (uint32_t seat = 0; replica->view.members >> seat != 0; seat++) {
-        if (mask_has(replica->view.members, seat)) {
-            uint32_t level = paxos_member_of(replica->core, seat).level;
+    for (uint32_t member = 0; replica->view.members >> member != 0; member++) {
+        if (mask_has(replica->view.members, member)) {
+            uint32_t level = paxos_member_of(replica->core, member).level;
             common = level < common ? level : common;
         }
     }
@@ -168,7 +169,7 @@ static void maybe_raise_level(struct replica *replica)
 
 bool replica_awaits_level(const struct replica *replica)
 {
-    uint32_t leader = replica->view.leader_seat;
+    uint32_t leader = replica->view.leader_index;
     if (kv_level(replica->kv) >= LEVEL_BASE) {
         return false;
     }
@@ -176,7 +177,7 @@ bool replica_awaits_level(const struct replica *replica)
         return !is_raising_level(replica);
     }
     // A leader of release 0.10.0 would log a forwarded command at any level.
-    return leader == NO_SEAT ||
+    return leader == NO_MEMBER ||
            paxos_member_of(replica->core, leader).level <= LEVEL_BASE;
 }
 
@@ -219,7 +220,7 @@ static void advance_log_time(struct replica *replica)
     bool is_log_old = is_idle_with_ttls(replica) && !space_is_for_deletes(replica) &&
                       paxos_unlogged_ms(replica->core) >= UNLOGGED_MS;
     if (is_log_old || proposals_next_expiry_ms(replica) <= replica->now_ms) {
-        replica->inflight.slot_seats |= 1u << replica->settings.core.seat;
+        replica->inflight.slot_members |= 1u << replica->settings.core.member_index;
     }
 }
 
@@ -268,7 +269,7 @@ static void ask_for_slot(struct replica *replica)
         return;
     }
     if (replica->view.role == PAXOS_LEADER) {
-        inflight->slot_seats |= 1u << replica->settings.core.seat;
+        inflight->slot_members |= 1u << replica->settings.core.member_index;
     } else if (!forward_ask_slot(replica)) {
         return;
     }
@@ -283,7 +284,7 @@ void replica_flush_writes(struct replica *replica)
     enum cs_status refusal = liveness_link_refusal(replica, QUORUM_PATIENCE_MS);
     if (refusal != CS_OK) {
         forward_refuse_all(replica);
-        replica->inflight.slot_seats = 0;
+        replica->inflight.slot_members = 0;
         refuse_queue(replica, refusal);
         return;
     }
@@ -293,7 +294,7 @@ void replica_flush_writes(struct replica *replica)
     ask_for_slot(replica);
     advance_log_time(replica);
     if (replica->view.wants_entry) {
-        replica->inflight.slot_seats |= 1u << replica->settings.core.seat;
+        replica->inflight.slot_members |= 1u << replica->settings.core.member_index;
     }
     if (replica_is_candidate(replica)) {
         renewals_note_queued(replica);
@@ -303,7 +304,7 @@ void replica_flush_writes(struct replica *replica)
         }
         renewals_note_left(replica);
     } else {
-        replica->inflight.slot_seats = 0;
+        replica->inflight.slot_members = 0;
         if (!replica_awaits_level(replica)) {
             forward_queue(replica);
         }

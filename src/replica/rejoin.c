@@ -27,7 +27,7 @@ static bool admits_to_applicant(struct rejoin *rejoin,
         rejoin->foreign_until_ms = now_ms + HEARD_MS;
         return false;
     }
-    return message->type == PAXOS_ROSTER || message->type == PAXOS_MEMBERS;
+    return message->type == PAXOS_CONFIG || message->type == PAXOS_MEMBERS;
 }
 
 static bool leaves_no_quorum(const struct paxos_core *core,
@@ -35,10 +35,10 @@ static bool leaves_no_quorum(const struct paxos_core *core,
 {
     uint32_t voters = paxos_config_voters(paxos_latest_of(core));
     uint32_t left = 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        uint64_t name = paxos_route_of(core, seat).name;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        uint64_t name = paxos_route_of(core, member).name;
         bool is_taken = name != 0 && paxos_config_find(other, name) < PAXOS_MEMBERS_MAX;
-        left += mask_has(voters, seat) && !is_taken ? 1 : 0;
+        left += mask_has(voters, member) && !is_taken ? 1 : 0;
     }
     return left < paxos_quorum_promise(mask_count(voters));
 }
@@ -46,17 +46,17 @@ static bool leaves_no_quorum(const struct paxos_core *core,
 /* Only a reply counts: it comes from an address at which this node expects a member. */
 static void observe_as_member(struct rejoin *rejoin,
                               const struct paxos_core *core,
-                              const struct paxos_roster *roster,
+                              const struct paxos_config_message *config_message,
                               uint64_t now_ms)
 {
-    struct paxos_id id = roster->config.cluster_id;
-    if (roster->is_settled == 0) {
+    struct paxos_id id = config_message->config.cluster_id;
+    if (config_message->is_settled == 0) {
         return;
     }
     if (id_equal(id, paxos_config_of(core)->cluster_id)) {
         rejoin->superseded_until_ms = 0;
-    } else if (roster->is_reply != 0 && origin_is_restored_cluster(id) &&
-               leaves_no_quorum(core, &roster->config)) {
+    } else if (config_message->is_reply != 0 && origin_is_restored_cluster(id) &&
+               leaves_no_quorum(core, &config_message->config)) {
         if (now_ms >= rejoin->superseded_until_ms) {
             rejoin->superseded_since_ms = now_ms;
         }
@@ -89,12 +89,12 @@ bool rejoin_admits(struct rejoin *rejoin,
     if (rejoin->is_applying) {
         return admits_to_applicant(rejoin, message, now_ms);
     }
-    if (rejoin->is_replaced && message->type != PAXOS_ROSTER &&
+    if (rejoin->is_replaced && message->type != PAXOS_CONFIG &&
         message->type != PAXOS_HELLO && message->type != PAXOS_HELLO_REPLY) {
         return false;
     }
-    if (message->type == PAXOS_ROSTER && paxos_config_of(core)->member_count > 0) {
-        observe_as_member(rejoin, core, &message->roster, now_ms);
+    if (message->type == PAXOS_CONFIG && paxos_config_of(core)->member_count > 0) {
+        observe_as_member(rejoin, core, &message->config_message, now_ms);
     }
     if (rejoin_carries_mark(message) &&
         id_equal(message->cluster_id, paxos_config_of(core)->cluster_id)) {

@@ -17,13 +17,13 @@
 static bool needs_result(const struct replica *replica,
                          const struct command_origin *origin)
 {
-    if (replica->view.role != PAXOS_LEADER || origin->seat >= PAXOS_MEMBERS_MAX ||
-        origin->seat == replica->settings.core.seat ||
-        !mask_has(replica->view.members, origin->seat)) {
+    if (replica->view.role != PAXOS_LEADER || origin->member_index >= PAXOS_MEMBERS_MAX ||
+        origin->member_index == replica->settings.core.member_index ||
+        !mask_has(replica->view.members, origin->member_index)) {
         return false;
     }
-    return paxos_member_of(replica->core, origin->seat).boot == origin->boot &&
-           !paxos_will_apply(replica->core, origin->seat, replica->applied + 1);
+    return paxos_member_of(replica->core, origin->member_index).boot == origin->boot &&
+           !paxos_will_apply(replica->core, origin->member_index, replica->applied + 1);
 }
 
 void renewal_results_maybe_send(struct replica *replica, const struct slot_run *run)
@@ -40,8 +40,8 @@ void renewal_results_maybe_send(struct replica *replica, const struct slot_run *
     key_result_pack(&result, &response->result);
     buffer_append(&result, response->results.data, response->results.bytes);
     const struct wire_renewed renewed = {
-        .from = replica->settings.core.seat,
-        .to = run->origin->seat,
+        .from = replica->settings.core.member_index,
+        .to = run->origin->member_index,
         .cluster_id = paxos_config_of(replica->core)->cluster_id,
         .boot = run->origin->boot,
         .request_id = run->origin->request_id,
@@ -62,19 +62,20 @@ void renewal_results_maybe_send(struct replica *replica, const struct slot_run *
  */
 bool replica_send_note(struct replica *replica, const struct peer_note *note)
 {
-    if (replica->halt != PAXOS_HALT_NONE || !mask_has(replica->view.peers, note->seat)) {
+    if (replica->halt != PAXOS_HALT_NONE ||
+        !mask_has(replica->view.peers, note->member_index)) {
         return false;
     }
     const struct wire_renewed frame = {
-        .from = replica->settings.core.seat,
-        .to = note->seat,
+        .from = replica->settings.core.member_index,
+        .to = note->member_index,
         .cluster_id = paxos_config_of(replica->core)->cluster_id,
         .request_id = note->id,
         .branch = note->is_answer,
         .result = note->body,
     };
     wire_pack_renewed(&replica->output.frame, &frame);
-    output_send_frame(replica, note->seat);
+    output_send_frame(replica, note->member_index);
     return true;
 }
 

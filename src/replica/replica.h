@@ -35,23 +35,23 @@ struct replica_callbacks {
     // A finer clock than that of the events, only for metrics. Optional.
     uint64_t (*clock_us)(void);
     // The frame may be lost. The callee may take its memory and leave the buffer zeroed.
-    void (*send_peer)(void *context, uint32_t seat, struct cs_buffer *frame);
+    void (*send_peer)(void *context, uint32_t member, struct cs_buffer *frame);
     // True if a payload of this size should be sent as an attachment. Optional.
     bool (*should_attach)(size_t payload_bytes);
     // Like send_peer, for a frame of wire_pack_head(). The callee may retain the attachment.
     void (*send_attached)(void *context,
-                          uint32_t seat,
+                          uint32_t member,
                           struct cs_buffer *frame,
                           struct shared *attachment);
     // Sends a heartbeat, which should overtake other frames (E9). NULL: send_peer is used.
-    void (*send_urgent)(void *context, uint32_t seat, struct cs_view frame);
+    void (*send_urgent)(void *context, uint32_t member, struct cs_view frame);
     // Sends a frame to the sender of the frame that is being handled (Z5). Optional.
     void (*reply_peer)(void *context, struct cs_view frame);
-    // Frames for the seat now go to this node; `address` NULL: nowhere. It is called at the first
+    // Frames for the member now go to this node; `address` NULL: nowhere. It is called at the first
     // tick and on each change, before the frames that need it. Optional.
-    void (*route)(void *context, uint32_t seat, const char *name, const char *address);
-    // The book has changed, and the node knows its cluster's members (Z9). Optional.
-    void (*store_book)(void *context, const struct address_book *book);
+    void (*route)(void *context, uint32_t member, const char *name, const char *address);
+    // The address book has changed, and the node knows its cluster's members (Z9). Optional.
+    void (*store_address_book)(void *context, const struct address_book *address_book);
     // Completed by replica_on_durable().
     void (*append_log)(void *context, struct queued_record **record);
     // Completed by replica_on_slice() with the same cookie.
@@ -77,8 +77,8 @@ struct read_barriers { // ids rise; 0: none
 };
 
 /* Reports to the layer above, which may submit, withdraw and destroy writes during a call. */
-struct peer_note { // a message between the services of two nodes; it may be lost
-    uint32_t seat; // of the other node
+struct peer_note {         // a message between the services of two nodes; it may be lost
+    uint32_t member_index; // of the other node
     uint64_t id;
     bool is_answer;
     struct cs_view body; // of a question: at most WIRE_RESULT_BYTES_MAX
@@ -165,7 +165,7 @@ void replica_on_frame(struct replica *replica,
                       struct cs_view bytes,
                       struct shared *attachment,
                       uint64_t now_ms);
-void replica_on_peer_lost(struct replica *replica, uint32_t seat, uint64_t now_ms);
+void replica_on_peer_lost(struct replica *replica, uint32_t member, uint64_t now_ms);
 /* The record with this token and all earlier ones are durable. */
 void replica_on_durable(struct replica *replica,
                         const struct wal_commit *done,
@@ -212,7 +212,7 @@ void replica_flush_writes(struct replica *replica);
 /* False: this node has halted, or the note's member is no peer. */
 bool replica_send_note(struct replica *replica, const struct peer_note *note);
 /* Transfers leadership, or asks the leader to. The request may be lost. */
-void replica_hand_over(struct replica *replica, uint32_t seat);
+void replica_hand_over(struct replica *replica, uint32_t member);
 /* Asks the leader to change a member (Z6). Repeat it every 20 ms or so until it is judged. */
 void replica_change(struct replica *replica, const struct paxos_change *change);
 /* Works on snapshots, the disk budget and reports; more slowly while requests wait. */

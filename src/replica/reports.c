@@ -30,33 +30,34 @@ void reports_init(struct replica *replica)
     struct reports *reports = &replica->reports;
     uint32_t slots = settings->checkpoint_slots;
     checkpoints_init(&reports->checkpoints, slots > 0 ? slots : CHECKPOINT_SLOTS,
-                     settings->core.seat, replica->view.voters);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        reports->limits[seat].bytes_max = UINT64_MAX;
+                     settings->core.member_index, replica->view.voters);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        reports->limits[member].bytes_max = UINT64_MAX;
     }
-    reports->limits[settings->core.seat].bytes_max = memory_limit(replica);
+    reports->limits[settings->core.member_index].bytes_max = memory_limit(replica);
 }
 
 void reports_set_disk(struct replica *replica, uint64_t bytes_max)
 {
-    struct state_limit *limit = &replica->reports.limits[replica->settings.core.seat];
+    struct state_limit *limit =
+        &replica->reports.limits[replica->settings.core.member_index];
     uint64_t memory_max = memory_limit(replica);
     limit->is_for_disk = bytes_max < memory_max;
     limit->is_confined = limit->is_for_disk && replica->space.budget.is_confined;
     limit->bytes_max = limit->is_for_disk ? bytes_max : memory_max;
 }
 
-void reports_forget(struct replica *replica, uint32_t seat)
+void reports_forget(struct replica *replica, uint32_t member)
 {
     struct reports *reports = &replica->reports;
-    checkpoints_forget(&reports->checkpoints, seat);
-    reports->limits[seat] = (struct state_limit){.bytes_max = UINT64_MAX};
-    reports->reported_mask &= ~(1u << seat);
+    checkpoints_forget(&reports->checkpoints, member);
+    reports->limits[member] = (struct state_limit){.bytes_max = UINT64_MAX};
+    reports->reported_mask &= ~(1u << member);
 }
 
 bool reports_is_too_small(const struct replica *replica)
 {
-    uint32_t own = replica->settings.core.seat;
+    uint32_t own = replica->settings.core.member_index;
     return kv_bytes(replica->kv) > replica->reports.limits[own].bytes_max;
 }
 
@@ -70,7 +71,7 @@ static void halt_outvoted(struct replica *replica, uint32_t peer)
 void reports_note_slot(struct replica *replica)
 {
     struct checkpoints *checkpoints = &replica->reports.checkpoints;
-    uint32_t own = replica->settings.core.seat;
+    uint32_t own = replica->settings.core.member_index;
     checkpoints->voters = replica->view.voters;
     if (checkpoints_has(checkpoints, replica->applied) &&
         checkpoints_note(checkpoints, own, replica->applied, kv_digest(replica->kv))) {
@@ -108,13 +109,14 @@ void reports_receive(struct replica *replica, const struct wire_report *report)
 /* The other nodes that are heard. */
 static uint32_t others_mask(const struct replica *replica)
 {
-    return replica->view.heard_mask & ~(1u << replica->settings.core.seat);
+    return replica->view.heard_mask & ~(1u << replica->settings.core.member_index);
 }
 
 static bool has_update(const struct replica *replica, cs_slot slot)
 {
     const struct reports *reports = &replica->reports;
-    const struct state_limit *limit = &reports->limits[replica->settings.core.seat];
+    const struct state_limit *limit =
+        &reports->limits[replica->settings.core.member_index];
     bool is_new = limit->bytes_max != reports->reported_limit.bytes_max ||
                   limit->is_for_disk != reports->reported_limit.is_for_disk ||
                   limit->is_confined != reports->reported_limit.is_confined ||
@@ -127,12 +129,12 @@ static void send_to_all(struct replica *replica, struct wire_report *report)
 {
     uint32_t others = others_mask(replica);
     replica->reports.reported_mask = 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (mask_has(others, seat)) {
-            report->to = seat;
-            replica->reports.reported_mask |= 1u << seat;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (mask_has(others, member)) {
+            report->to = member;
+            replica->reports.reported_mask |= 1u << member;
             wire_pack_report(&replica->output.frame, report);
-            output_send_frame(replica, seat);
+            output_send_frame(replica, member);
         }
     }
 }
@@ -141,16 +143,16 @@ void reports_flush(struct replica *replica)
 {
     struct reports *reports = &replica->reports;
     const struct paxos_config *config = paxos_config_of(replica->core);
-    uint32_t own = replica->settings.core.seat;
+    uint32_t own = replica->settings.core.member_index;
     struct wire_report report = {.from = own, .cluster_id = config->cluster_id};
     report.slot = checkpoints_last(&reports->checkpoints, &report.state);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if ((replica->view.heard_mask >> seat & 1u) != 0) {
-            reports->heard_ms[seat] = replica->now_ms;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if ((replica->view.heard_mask >> member & 1u) != 0) {
+            reports->heard_ms[member] = replica->now_ms;
         }
     }
     reports->reported_mask &= others_mask(replica); // report again to a node that returns
-    bool is_member = config->is_guest == 0 && replica->view.role >= PAXOS_FOLLOWER;
+    bool is_member = config->is_joining == 0 && replica->view.role >= PAXOS_FOLLOWER;
     bool reports_saving = saves_is_writing(&replica->saving) &&
                           mask_has(replica->view.voters, own) &&
                           replica->now_ms >= reports->saving_ms + CHORES_REPORT_MS;
@@ -176,9 +178,9 @@ void reports_flush(struct replica *replica)
 uint32_t replica_differing(const struct replica *replica)
 {
     uint32_t mask = 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        bool differs = replica->reports.checkpoints.differing[seat] != 0;
-        mask |= (differs ? 1u : 0u) << seat;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        bool differs = replica->reports.checkpoints.differing[member] != 0;
+        mask |= (differs ? 1u : 0u) << member;
     }
     return mask;
 }
@@ -188,8 +190,8 @@ static uint32_t find_limiting(const struct replica *replica)
 {
     uint32_t voters = replica->view.voters;
     uint32_t others = voters;
-    for (uint32_t seat = 0; voters >> seat != 0; seat++) {
-        others &= ~((uint32_t)replica->reports.limits[seat].is_confined << seat);
+    for (uint32_t member = 0; voters >> member != 0; member++) {
+        others &= ~((uint32_t)replica->reports.limits[member].is_confined << member);
     }
     bool can_go_on =
         others != voters && mask_count(others & paxos_fit_members(replica->core)) >=
@@ -200,24 +202,24 @@ static uint32_t find_limiting(const struct replica *replica)
 struct state_limit replica_state_limit(const struct replica *replica)
 {
     const struct state_limit *limits = replica->reports.limits;
-    uint32_t own = replica->settings.core.seat;
-    struct state_limit smallest = {.bytes_max = UINT64_MAX, .seat = own};
+    uint32_t own = replica->settings.core.member_index;
+    struct state_limit smallest = {.bytes_max = UINT64_MAX, .member_index = own};
     uint32_t voters = find_limiting(replica);
     if (mask_has(voters, own)) {
         smallest = limits[own];
-        smallest.seat = own;
+        smallest.member_index = own;
     }
     // Every write asks, so the loop ends at the last voter.
-    for (uint32_t seat = 0; voters >> seat != 0; seat++) {
-        bool is_heard = (replica->view.heard_mask >> seat & 1u) != 0;
+    for (uint32_t member = 0; voters >> member != 0; member++) {
+        bool is_heard = (replica->view.heard_mask >> member & 1u) != 0;
         // Otherwise the state could outgrow a volume while its node restarts (S10).
-        is_heard =
-            is_heard || (limits[seat].is_for_disk &&
-                         replica->now_ms < replica->reports.heard_ms[seat] + RESTART_MS);
-        if (is_heard && mask_has(voters, seat) &&
-            limits[seat].bytes_max < smallest.bytes_max) {
-            smallest = limits[seat];
-            smallest.seat = seat;
+        is_heard = is_heard ||
+                   (limits[member].is_for_disk &&
+                    replica->now_ms < replica->reports.heard_ms[member] + RESTART_MS);
+        if (is_heard && mask_has(voters, member) &&
+            limits[member].bytes_max < smallest.bytes_max) {
+            smallest = limits[member];
+            smallest.member_index = member;
         }
     }
     return smallest;

@@ -27,7 +27,7 @@ enum {
     HELD_LOGS = 5,                // the log may grow so many times for a lagging peer
     ABSENT_LOG_BYTES = 1024 * 1024 * 1024, // kept for a member that restarts ...
     ABSENT_LOG_SHARE = 4, // ... and at most this part of the log's disk space
-    SEAT_SHARES = 8,      // seat k waits k/8 longer than seat 0
+    MEMBER_SHARES = 8,    // member k waits k/8 longer than member 0
     TURN_SHARES = 4,      // ... and up to 4/8 more for its turn
     IDLE_MS = 1000,       // without a write, the node is idle
     IDLE_SHARE = 8,       // see idle_log_bytes()
@@ -60,7 +60,7 @@ static void send_order(struct replica *replica, struct snapshot_order order)
 /* A snapshot of an idle node delays no request, and shortens the next replay. */
 static bool is_idle(const struct replica *replica)
 {
-    uint64_t idle_ms = IDLE_MS * (uint64_t)(1 + replica->settings.core.seat);
+    uint64_t idle_ms = IDLE_MS * (uint64_t)(1 + replica->settings.core.member_index);
     return replica->now_ms - replica->saving.applied_ms >= idle_ms;
 }
 
@@ -93,13 +93,13 @@ static uint64_t idle_log_bytes(const struct replica *replica)
            IDLE_SHARE;
 }
 
-/* Each seat has a different limit, so that not all disks are busy at once (S1). */
+/* Each member has a different limit, so that not all disks are busy at once (S1). */
 static bool has_log_grown(const struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
     const struct saving *saving = &replica->saving;
     uint64_t limit = is_idle(replica) ? idle_log_bytes(replica) : busy_log_bytes(replica);
-    limit += limit / SEAT_SHARES * settings->core.seat;
+    limit += limit / MEMBER_SHARES * settings->core.member_index;
     return settings->snapshot_log_bytes > 0 && saving->log_bytes > limit;
 }
 
@@ -107,7 +107,7 @@ static bool has_log_grown(const struct replica *replica)
 static bool awaits_turn(const struct replica *replica)
 {
     uint64_t limit = busy_log_bytes(replica);
-    limit += limit / SEAT_SHARES * (replica->settings.core.seat + TURN_SHARES);
+    limit += limit / MEMBER_SHARES * (replica->settings.core.member_index + TURN_SHARES);
     return replica->chores.delays_snapshot && !is_idle(replica) &&
            replica->saving.log_bytes <= limit && space_allows_delay(replica);
 }
@@ -290,7 +290,7 @@ static void walk(struct replica *replica, size_t bytes)
         // The state in memory is corrupt. The file must never get its final name, so that the next
         // start rebuilds the state from disk.
         send_order(replica, (struct snapshot_order){.kind = ORDER_ABANDON});
-        set_halt(replica, PAXOS_HALT_STATE, replica->settings.core.seat);
+        set_halt(replica, PAXOS_HALT_STATE, replica->settings.core.member_index);
         return;
     }
     bool is_done = step == KV_SAVE_DONE;
@@ -337,9 +337,9 @@ void saves_hold(struct replica *replica)
     replica->saving.held_until_ms = replica->now_ms + HOLD_MS;
 }
 
-void saves_hold_for_fetch(struct replica *replica, uint32_t seat)
+void saves_hold_for_fetch(struct replica *replica, uint32_t member)
 {
-    replica->saving.fetching_until_ms[seat] = replica->now_ms + HOLD_MS;
+    replica->saving.fetching_until_ms[member] = replica->now_ms + HOLD_MS;
 }
 
 void saves_hold_for_backup(struct replica *replica)
@@ -368,9 +368,9 @@ static bool is_awaited(const struct replica *replica)
     if (saving->is_hurried || space_ends_holds(replica) || is_too_long) {
         return false;
     }
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (replica->now_ms < saving->fetching_until_ms[seat] &&
-            paxos_member_of(replica->core, seat).decided < saving->head.slot) {
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (replica->now_ms < saving->fetching_until_ms[member] &&
+            paxos_member_of(replica->core, member).decided < saving->head.slot) {
             return true;
         }
     }
@@ -383,10 +383,10 @@ static struct wal_keep find_keep(const struct replica *replica)
     const struct space *space = &replica->space;
     struct wal_keep keep = {.slot = replica->saving.head.slot,
                             .bytes_max = ABSENT_LOG_BYTES};
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct paxos_member member = paxos_member_of(replica->core, seat);
+    for (uint32_t member_index = 0; member_index < PAXOS_MEMBERS_MAX; member_index++) {
+        const struct paxos_member member = paxos_member_of(replica->core, member_index);
         cs_slot held = member.durable < member.decided ? member.durable : member.decided;
-        if (mask_has(replica->view.peers, seat) && member.is_known &&
+        if (mask_has(replica->view.peers, member_index) && member.is_known &&
             replica->now_ms < member.heard_ms + replica->settings.absence_ms &&
             held >= replica->saving.compacted && held < keep.slot) {
             keep.slot = held;

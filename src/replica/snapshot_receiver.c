@@ -51,10 +51,11 @@ static bool would_help(const struct replica *replica, cs_slot slot)
 static void ask(struct replica *replica)
 {
     struct receiver *receiver = &replica->receiver;
-    bool continues = receiver->slot > 0 && receiver->seat == receiver->slot_seat;
+    bool continues =
+        receiver->slot > 0 && receiver->member_index == receiver->slot_member;
     const struct wire_snapshot_ask request = {
-        .from = replica->settings.core.seat,
-        .to = receiver->seat,
+        .from = replica->settings.core.member_index,
+        .to = receiver->member_index,
         .cluster_id = paxos_config_of(replica->core)->cluster_id,
         .slot = continues ? receiver->slot : 0,
         .least = find_least(replica),
@@ -66,25 +67,25 @@ static void ask(struct replica *replica)
     output_send_frame(replica, request.to);
 }
 
-/* The next node to ask in this round, or NO_SEAT. */
-static uint32_t choose_seat(const struct replica *replica)
+/* The next node to ask in this round, or NO_MEMBER. */
+static uint32_t choose_index(const struct replica *replica)
 {
     const struct receiver *receiver = &replica->receiver;
-    uint32_t chosen = NO_SEAT;
+    uint32_t chosen = NO_MEMBER;
     if (replica->takeover.has_fetched) {
-        return mask_has(receiver->asked_seats, replica->takeover.best)
-                   ? NO_SEAT
+        return mask_has(receiver->asked_members, replica->takeover.best)
+                   ? NO_MEMBER
                    : replica->takeover.best;
     }
     for (uint32_t i = 1; i <= PAXOS_MEMBERS_MAX; i++) {
-        uint32_t seat = (receiver->seat + i) % PAXOS_MEMBERS_MAX;
-        const struct paxos_member member = paxos_member_of(replica->core, seat);
-        bool is_out = seat == replica->settings.core.seat ||
-                      (receiver->asked_seats >> seat & 1u) != 0 ||
-                      (replica->view.heard_mask >> seat & 1u) == 0 ||
+        uint32_t member_index = (receiver->member_index + i) % PAXOS_MEMBERS_MAX;
+        const struct paxos_member member = paxos_member_of(replica->core, member_index);
+        bool is_out = member_index == replica->settings.core.member_index ||
+                      (receiver->asked_members >> member_index & 1u) != 0 ||
+                      (replica->view.heard_mask >> member_index & 1u) == 0 ||
                       !member.is_answering;
-        if (!is_out && (chosen == NO_SEAT || chosen == replica->view.leader_seat)) {
-            chosen = seat;
+        if (!is_out && (chosen == NO_MEMBER || chosen == replica->view.leader_index)) {
+            chosen = member_index;
         }
     }
     return chosen;
@@ -93,16 +94,16 @@ static uint32_t choose_seat(const struct replica *replica)
 static void ask_next(struct replica *replica)
 {
     struct receiver *receiver = &replica->receiver;
-    uint32_t seat = choose_seat(replica);
+    uint32_t member = choose_index(replica);
     receiver->repeats = 0;
-    if (seat == NO_SEAT) {
+    if (member == NO_MEMBER) {
         receiver->stage = RECEIVE_PAUSE;
-        receiver->asked_seats = 0;
+        receiver->asked_members = 0;
         receiver->asked_ms = replica->now_ms;
         return;
     }
-    receiver->seat = seat;
-    receiver->asked_seats |= 1u << seat;
+    receiver->member_index = member;
+    receiver->asked_members |= 1u << member;
     ask(replica);
 }
 
@@ -131,7 +132,7 @@ static bool is_expected(const struct replica *replica,
     uint64_t end = part->offset + part->data.bytes;
     bool is_whole =
         part->data.bytes > 0 && end >= part->offset && end <= part->file_bytes;
-    bool continues = part->slot == receiver->slot && part->from == receiver->slot_seat;
+    bool continues = part->slot == receiver->slot && part->from == receiver->slot_member;
     return is_whole && would_help(replica, part->slot) &&
            (part->offset == 0 || (continues && part->offset == receiver->offset &&
                                   part->file_bytes == receiver->file_bytes));
@@ -140,11 +141,12 @@ static bool is_expected(const struct replica *replica,
 void receiver_take_part(struct replica *replica, const struct wire_snapshot_part *part)
 {
     struct receiver *receiver = &replica->receiver;
-    if (receiver->stage != RECEIVE_ASKING || part->from != receiver->seat) {
+    if (receiver->stage != RECEIVE_ASKING || part->from != receiver->member_index) {
         return;
     }
     if (part->slot == 0) {
-        receiver->slot = receiver->seat == receiver->slot_seat ? 0 : receiver->slot;
+        receiver->slot =
+            receiver->member_index == receiver->slot_member ? 0 : receiver->slot;
         ask_next(replica);
         return;
     }
@@ -154,13 +156,13 @@ void receiver_take_part(struct replica *replica, const struct wire_snapshot_part
     if (part->offset == 0) {
         saves_abandon(replica); // the worker writes one file at a time
         receiver->slot = part->slot;
-        receiver->slot_seat = part->from;
+        receiver->slot_member = part->from;
         receiver->file_bytes = part->file_bytes;
     }
     CHECK(!saves_is_writing(&replica->saving));
     receiver->offset = part->offset + part->data.bytes;
     receiver->stage = RECEIVE_WRITING;
-    receiver->asked_seats = 0;
+    receiver->asked_members = 0;
     send_order(replica, (struct snapshot_order){.kind = ORDER_COPY,
                                                 .offset = part->offset,
                                                 .bytes = part->file_bytes,
@@ -214,7 +216,7 @@ void receiver_take_notice(struct replica *replica, const struct snapshot_notice 
         finish(replica, &notice->head);
     } else if (notice->head.level > LEVEL_OWN) { // no other copy would help (K3)
         replica->levels.needed = notice->head.level;
-        set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.seat);
+        set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.member_index);
     } else if (notice->kind == NOTICE_ABORTED) {
         // If the copy was damaged, its source must take a new snapshot.
         receiver->least = receiver->stage == RECEIVE_CHECKING ? receiver->slot + 1 : 0;
@@ -236,33 +238,35 @@ static void cancel(struct replica *replica)
     replica->receiver = (struct receiver){0};
 }
 
-void receiver_note_lost(struct replica *replica, uint32_t seat)
+void receiver_note_lost(struct replica *replica, uint32_t member)
 {
-    if (replica->receiver.stage == RECEIVE_ASKING && replica->receiver.seat == seat) {
+    if (replica->receiver.stage == RECEIVE_ASKING &&
+        replica->receiver.member_index == member) {
         ask_next(replica);
     }
 }
 
-void receiver_forget(struct replica *replica, uint32_t seat)
+void receiver_forget(struct replica *replica, uint32_t member)
 {
     struct receiver *receiver = &replica->receiver;
-    if (receiver->stage == RECEIVE_ASKING && receiver->slot_seat == seat) {
+    if (receiver->stage == RECEIVE_ASKING && receiver->slot_member == member) {
         receiver->slot = 0;
     }
-    receiver_note_lost(replica, seat);
+    receiver_note_lost(replica, member);
 }
 
 static void repeat_or_leave(struct replica *replica)
 {
     struct receiver *receiver = &replica->receiver;
-    bool has_begun = receiver->slot > 0 && receiver->seat == receiver->slot_seat;
+    bool has_begun =
+        receiver->slot > 0 && receiver->member_index == receiver->slot_member;
     uint32_t repeats_max = has_begun ? REPEATS_MAX : TRIES_MAX;
-    if (!paxos_member_of(replica->core, receiver->seat).is_answering) {
+    if (!paxos_member_of(replica->core, receiver->member_index).is_answering) {
         uint64_t patience_ms = (uint64_t)REPEAT_MS * (repeats_max + 1);
         if (replica->now_ms >= receiver->asked_ms + patience_ms) {
             ask_next(replica);
         }
-    } else if (output_is_overdue(replica, receiver->seat,
+    } else if (output_is_overdue(replica, receiver->member_index,
                                  receiver->asked_ms + REPEAT_MS)) {
         receiver->repeats++;
         if (receiver->repeats > repeats_max) {

@@ -7,7 +7,7 @@
 #include "kv/records/backup.h"
 #include "replica/internal.h"
 
-// A backup's read has this cookie plus its request id. A peer's read has its seat.
+// A backup's read has this cookie plus its request id. A peer's read has its index.
 #define BACKUP_COOKIE ((uint64_t)1 << 32)
 
 /* ---- damage (S7) ---- */
@@ -51,7 +51,7 @@ void sender_take_verdict(struct replica *replica, const struct snapshot_notice *
 
 static void send_part(struct replica *replica, struct wire_snapshot_part *part)
 {
-    part->from = replica->settings.core.seat;
+    part->from = replica->settings.core.member_index;
     part->cluster_id = paxos_config_of(replica->core)->cluster_id;
     wire_pack_snapshot_part(&replica->output.frame, part);
     output_send_frame(replica, part->to);
@@ -70,7 +70,7 @@ static void read_for(struct replica *replica, const struct wire_snapshot_ask *as
         .cookie = ask->from,
         .head.file_bytes = replica->saving.base_bytes,
     };
-    replica->sender.reading_seats |= 1u << ask->from;
+    replica->sender.reading_members |= 1u << ask->from;
     saves_hold(replica);
     replica->callbacks.order_snapshot(replica->callbacks.context, &read);
 }
@@ -78,7 +78,7 @@ static void read_for(struct replica *replica, const struct wire_snapshot_ask *as
 void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *ask)
 {
     const struct wal_base *base = &replica->saving.base;
-    bool is_reading = (replica->sender.reading_seats >> ask->from & 1u) != 0;
+    bool is_reading = (replica->sender.reading_members >> ask->from & 1u) != 0;
     if (replica->callbacks.order_snapshot == NULL || is_reading) {
         return;
     }
@@ -100,15 +100,15 @@ void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *as
 
 static void send_to_peer(struct replica *replica, const struct snapshot_notice *notice)
 {
-    uint32_t seat = (uint32_t)notice->cookie;
+    uint32_t member = (uint32_t)notice->cookie;
     struct wire_snapshot_part part = {
-        .to = seat,
+        .to = member,
         .slot = notice->data.bytes > 0 ? notice->slot : 0,
         .offset = notice->offset,
         .file_bytes = notice->bytes,
         .data = notice->data,
     };
-    replica->sender.reading_seats &= ~(1u << seat);
+    replica->sender.reading_members &= ~(1u << member);
     send_part(replica, &part);
 }
 

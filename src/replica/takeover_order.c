@@ -26,7 +26,7 @@ void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank)
 /* A rank expires, so that a founder that has stopped no longer counts as heard. */
 void takeover_order_receive(struct replica *replica, const struct wire_rank *rank)
 {
-    if (rank->to == replica->settings.core.seat &&
+    if (rank->to == replica->settings.core.member_index &&
         !mask_has(replica->members.too_old, rank->from)) {
         replica->takeover.heard[rank->from] = *rank;
         replica->takeover.until_ms[rank->from] = replica->now_ms + HEARD_MS;
@@ -38,10 +38,10 @@ static void send_own(struct replica *replica)
 {
     const struct paxos_settings *core = &replica->settings.core;
     struct wire_rank own = *replica->settings.rank;
-    own.from = core->seat;
+    own.from = core->member_index;
     own.origin = core->origin;
     for (own.to = 0; own.to < core->member_count; own.to++) {
-        if (own.to == core->seat) {
+        if (own.to == core->member_index) {
             takeover_order_receive(replica, &own);
         } else {
             wire_pack_rank(&replica->output.frame, &own);

@@ -15,7 +15,7 @@ struct replica;
 struct takeover_order {
     struct wire_rank heard[PAXOS_MEMBERS_MAX]; // with this node's own
     uint64_t until_ms[PAXOS_MEMBERS_MAX];      // each is outdated from then on
-    uint32_t best;                             // the seat that was chosen last
+    uint32_t best;                             // the member that was chosen last
     struct paxos_id chosen;                    // its origin, or none
     struct paxos_id wanted; // the origin that this node is fetching, or none
     bool has_fetched;       // in this run, so its own snapshot may be overwritten

@@ -158,7 +158,7 @@ struct write_pack write_queue_pack(struct write_queue *queue,
         }
         batch_append(builder, &item->origin, view_of(item->command, item->command_bytes));
         pack.count++;
-        pack.seats_mask |= 1u << item->origin.seat;
+        pack.members_mask |= 1u << item->origin.member_index;
     }
     pack.payload = batch_seal(builder);
     return pack;

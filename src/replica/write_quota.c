@@ -61,7 +61,7 @@ static void let_responses_expire(struct replica *replica)
     if (kv_idempotency_bytes(replica->kv) > 0 &&
         replica->now_ms >= replica->growth.expire_at_ms) {
         replica->growth.expire_at_ms = replica->now_ms + EXPIRE_MS;
-        replica->inflight.slot_seats |= 1u << replica->settings.core.seat;
+        replica->inflight.slot_members |= 1u << replica->settings.core.member_index;
     }
 }
 

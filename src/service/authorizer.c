@@ -408,7 +408,7 @@ static bool check_stranger(struct authorizer *authorizer,
     uint32_t number = request->command.op.number;
     bool is_secure = authorizer->settings->security == SERVICE_SECURE;
     bool is_missing = request->caller.kind == CREDENTIAL_NONE;
-    from->identity.sight = SEES_NOTHING;
+    from->identity.visibility = SEES_NOTHING;
     if (op_row_of(number)->right == NEEDS_NOTHING) {
         return true;
     }

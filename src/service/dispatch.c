@@ -25,7 +25,7 @@ static void describe(const struct service *service, struct security_stats *out)
     out->usage = &service->responder.usage;
     out->too_old_peers = peer_reports_find_too_old(&service->peer_reports);
     out->cut_peers = peer_reports_find_cut(
-        &service->peer_reports, replica_settings_of(service->replica)->core.seat);
+        &service->peer_reports, replica_settings_of(service->replica)->core.member_index);
 }
 
 /* Appends this node's own warnings, which the log and the peers both get. */
@@ -61,8 +61,8 @@ void dispatch_report_to_peers(struct service *service)
     buffer_fini(&warnings);
     struct overview overview;
     overview_take(&service->peer_reports, (struct cs_view){0}, true, &overview);
-    service->reads.times.is_out_of_sync =
-        mask_has(overview.out_of_sync, replica_settings_of(service->replica)->core.seat);
+    service->reads.times.is_out_of_sync = mask_has(
+        overview.out_of_sync, replica_settings_of(service->replica)->core.member_index);
 }
 
 /*
@@ -148,7 +148,7 @@ static void serve_local(struct service *service,
 static void serve_cluster(struct service *service, const struct requester *from)
 {
     struct cs_buffer report = {0};
-    cluster_write_report(service->replica, from->identity.sight,
+    cluster_write_report(service->replica, from->identity.visibility,
                          etcd_admission_serves(&service->etcd_admission), &report);
     responder_send_public(&service->responder, from, view_of_buffer(&report));
     buffer_fini(&report);

@@ -75,7 +75,7 @@ void etcd_admission_flush(struct etcd_admission *admission)
     if (admission->barrier_id == 0 && is_used) {
         admission->barrier_id = barrier_want(admission->barrier);
     }
-    if (admission->led_ms == 0 || replica_view(replica)->leader_seat != NO_SEAT) {
+    if (admission->led_ms == 0 || replica_view(replica)->leader_index != NO_MEMBER) {
         admission->led_ms = replica_now_ms(replica);
     }
 }

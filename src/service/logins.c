@@ -165,7 +165,7 @@ admit(struct logins *logins, struct login *login, const struct account *account)
                       token);
     login_format(token, text);
     struct response response = response_of(CS_OK, view_of_text(text));
-    login->from.identity.sight = SEES_REVISION;
+    login->from.identity.visibility = SEES_REVISION;
     response.id = login->from.ticket;
     if (login->from.identity.is_node) {
         logins->on_own(logins->own_context, &response);

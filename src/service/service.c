@@ -567,7 +567,7 @@ void service_stop(struct service *service, uint64_t now_ms)
 bool service_is_drained(const struct service *service)
 {
     const struct replica *replica = service->replica;
-    uint32_t own_mask = 1u << replica_settings_of(replica)->core.seat;
+    uint32_t own_mask = 1u << replica_settings_of(replica)->core.member_index;
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
            postponed_next(&service->postponed, NULL) == NULL &&

@@ -75,13 +75,13 @@ enum start_fact {
     PORT_ASKED,
     PORT_DIALED,   // somebody connects to the peer port, or a member of etcd's list runs
 
-    /* ---- the seat ---- */
-    SEAT_ALONE,    // the node knows no other
-    SEAT_GIVEN,    // the previous run has named it (Z6)
-    SEAT_JOINED,   // the node came through a URL, or through etcdctl member add
-    SEAT_FOUNDER,  // it is one of the nodes that the settings list
-    SEAT_LEARNER,
-    SEAT_FOLLOWS,  // it is content with a leader
+    /* ---- the member index ---- */
+    SELF_ALONE,    // the node knows no other
+    INDEX_GIVEN,   // the previous run has named it (Z6)
+    SELF_JOINED,   // the node came through a URL, or through etcdctl member add
+    SELF_FOUNDER,  // it is one of the nodes that the settings list
+    SELF_LEARNER,
+    SELF_FOLLOWS,  // it is content with a leader
 
     /* ---- the peers ---- */
     PEERS_LEADER,     // of this node's cluster
@@ -108,12 +108,13 @@ enum start_fact {
     PEERS_VOID,       // all respond without START, and one has another directory now
 
     /* ---- a takeover, while the node has no leader ---- */
-    SWAP_IMPORTED,  // this node began with etcd's data, and has never followed a leader
-    SWAP_SPLIT,     // it has followed one, and a peer waits with a log that etcd has used
-    SWAP_WAITING,   // a peer waits with etcd's data, and shares no Config with this node
-    SWAP_EMPTY,     // this node or a peer has none
-    SWAP_FORMED,    // a peer belongs to a cluster without this directory
-    SWAP_SILENT,    // a peer does not respond
+    TAKEOVER_IMPORTED, // the node began with etcd's data, and has never followed a leader
+    TAKEOVER_SPLIT,    // it has followed one, and a peer waits with a log that etcd used
+    TAKEOVER_WAITING,  // a peer waits with etcd's data, and shares no Config with it
+    TAKEOVER_EMPTY,    // this node or a peer has none
+    TAKEOVER_FORMED,   // a peer belongs to a cluster without this directory
+    TAKEOVER_SILENT,   // a peer does not respond
+
     RANKS_ALL,      // the ranks of all founders' logs are heard (C14)
     RANKS_CONFLICT, // ... and their data differs more than the ranks explain
     RANKS_OWN,      // the best log of those that are heard is this node's

@@ -39,7 +39,7 @@ void peer_facts_take_settings(struct peer_facts *known, const struct settings *s
         strcmp(survivor, settings->nodes[settings->node_index].name) == 0;
     facts[SET_OUTSIDER] =
         facts[SET_RECOVER] &&
-        member_index_find_node(settings, card_name_digest(survivor)) == NULL;
+        member_index_find_node(settings, member_name_digest(survivor)) == NULL;
     facts[SET_EVIDENCE] = known->recovery.given_up != NULL;
 }
 
@@ -59,16 +59,17 @@ void peer_facts_take_config(struct peer_facts *known,
     facts[DISK_LOST] = facts[SET_RECOVER] && id_equal(config->cluster_id, lost_id(known));
     facts[DISK_RECOVERED] = origin_is_successor(config->cluster_id, lost_id(known));
     facts[DISK_GROWN] = config->generation > RECOVERY_GENERATION;
-    facts[SEAT_LEARNER] = config->is_guest != 0;
+    facts[SELF_LEARNER] = config->is_joining != 0;
 }
 
 /* Tells the table whether the node is alone, a founder or a later member; only some may found. */
-void peer_facts_take_seating(struct peer_facts *known, const struct seating *seating)
+void peer_facts_take_layout(struct peer_facts *known, const struct member_layout *layout)
 {
     bool *facts = known->start.facts;
-    facts[SEAT_ALONE] = mask_count(seating->members) == 1;
-    facts[SEAT_JOINED] = seating->book.cards[seating->book.own_seat].has_joined;
-    facts[SEAT_FOUNDER] = !known->settings->is_unlisted && !facts[SEAT_JOINED];
+    facts[SELF_ALONE] = mask_count(layout->members) == 1;
+    facts[SELF_JOINED] =
+        layout->address_book.infos[layout->address_book.own_index].has_joined;
+    facts[SELF_FOUNDER] = !known->settings->is_unlisted && !facts[SELF_JOINED];
 }
 
 /* ---- survivors ---- */
@@ -94,13 +95,13 @@ bool survivor_is_newer(const struct survivor_log *other, const struct survivor_l
 
 /*
  * The known position of a peer's log, by which a recovery sees whether it would lose writes.
- * Heartbeats carry the slots, and the core's ROSTER messages the ballot. A node on a copied
+ * Heartbeats carry the slots, and the core's Config messages the ballot. A node on a copied
  * directory sends neither.
  */
-static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
+static struct survivor_log log_of(const struct paxos_core *core, uint32_t member_index)
 {
-    const struct paxos_member member = paxos_member_of(core, seat);
-    struct survivor_log log = {.accepted = paxos_accepted_of(core, seat)};
+    const struct paxos_member member = paxos_member_of(core, member_index);
+    struct survivor_log log = {.accepted = paxos_accepted_of(core, member_index)};
     if (member.is_known && member.is_answering) {
         log.has_slots = true;
         log.length = member.durable;
@@ -115,40 +116,41 @@ static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
  */
 static void hear_members(struct peer_facts *known,
                          const struct replica *replica,
-                         const struct paxos_sight *sights)
+                         const struct paxos_peer_status *statuses)
 {
     bool *facts = known->start.facts;
     const struct paxos_core *core = replica_core(replica);
     const struct paxos_view *view = replica_view(replica);
-    const struct address_book *book = replica_book(replica);
+    const struct address_book *address_book = replica_address_book(replica);
     const struct survivor_log own = {view->accepted, true, view->length, view->decided};
-    uint32_t present = facts[SEAT_LEARNER] ? 0 : 1u << book->own_seat;
+    uint32_t present = facts[SELF_LEARNER] ? 0 : 1u << address_book->own_index;
     uint32_t empty = 0;
-    uint32_t proven = 1u << book->own_seat;
+    uint32_t proven = 1u << address_book->own_index;
     known->newer = 0;
     facts[PEERS_SURVIVOR] = false;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const char *name = book->cards[seat].name;
-        const struct paxos_id id = sights[seat].cluster_id;
-        if (seat == book->own_seat) {
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        const char *name = address_book->infos[member].name;
+        const struct paxos_id id = statuses[member].cluster_id;
+        if (member == address_book->own_index) {
             continue;
         }
-        const struct survivor_log other = log_of(core, seat);
-        bool is_member = sights[seat].is_seen && !sights[seat].is_guest &&
+        const struct survivor_log other = log_of(core, member);
+        bool is_member = statuses[member].is_seen && !statuses[member].is_joining &&
                          id_equal(id, known->cluster_id);
-        present |= (uint32_t)is_member << seat;
-        empty |= (uint32_t)(sights[seat].is_seen && (id_is_none(id) || id_is_awaited(id)))
-                 << seat;
+        present |= (uint32_t)is_member << member;
+        empty |=
+            (uint32_t)(statuses[member].is_seen && (id_is_none(id) || id_is_awaited(id)))
+            << member;
         proven |= (uint32_t)(other.has_slots || recovery_gives_up(&known->recovery, name))
-                  << seat;
-        known->newer |= (uint32_t)survivor_is_newer(&other, &own) << seat;
+                  << member;
+        known->newer |= (uint32_t)survivor_is_newer(&other, &own) << member;
         facts[PEERS_SURVIVOR] |=
-            mask_has(view->members, seat) && strcmp(name, known->recovery.node) == 0;
+            mask_has(view->members, member) && strcmp(name, known->recovery.node) == 0;
     }
     uint32_t quorum = paxos_quorum_promise(mask_count(view->voters));
     known->unproven = view->voters & ~(proven | empty);
-    facts[SEAT_FOLLOWS] = view->happy;
-    facts[PEERS_LEADER] = (view->happy && view->leader_seat < PAXOS_MEMBERS_MAX) ||
+    facts[SELF_FOLLOWS] = view->happy;
+    facts[PEERS_LEADER] = (view->happy && view->leader_index < PAXOS_MEMBERS_MAX) ||
                           paxos_news_of(core).has_leader;
     facts[PEERS_QUORUM] =
         facts[PEERS_LEADER] || mask_count(present & view->voters) >= quorum;
@@ -178,9 +180,9 @@ static bool
 is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
 {
     bool is_back = false;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        is_back |= now_ms < replica_rejoin(replica)->replied_until_ms[seat] &&
-                   card_name_digest(replica_card(replica, seat)->name) == name;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        is_back |= now_ms < replica_rejoin(replica)->replied_until_ms[member] &&
+                   member_name_digest(replica_member_info(replica, member)->name) == name;
     }
     return is_back;
 }
@@ -191,7 +193,7 @@ is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
  */
 static void hear_clusters(struct peer_facts *known,
                           const struct replica *replica,
-                          const struct paxos_sight *sights,
+                          const struct paxos_peer_status *statuses,
                           uint64_t now_ms)
 {
     bool *facts = known->start.facts;
@@ -202,11 +204,11 @@ static void hear_clusters(struct peer_facts *known,
     facts[PEERS_SUCCESSOR] = origin_is_successor(news.foreign_id, own);
     facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply &&
                             !is_copy_of_member(replica, news.foreign_name, now_ms);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
         // Of several successors, one that is not noted yet comes first.
-        if (origin_is_successor(sights[seat].cluster_id, own) &&
+        if (origin_is_successor(statuses[member].cluster_id, own) &&
             (!facts[PEERS_REPLACED] || peer_facts_has_stayed(known, known->other))) {
-            known->other = sights[seat].cluster_id;
+            known->other = statuses[member].cluster_id;
             facts[PEERS_SUCCESSOR] = facts[PEERS_REPLACED] = true;
         }
     }
@@ -235,9 +237,9 @@ static void hear_returning(bool *facts, const struct replica *replica, uint64_t 
 {
     const struct rejoin *rejoin = replica_rejoin(replica);
     uint32_t voters = replica_view(replica)->voters;
-    uint32_t replied = 1u << replica_book(replica)->own_seat;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        replied |= (uint32_t)(now_ms < rejoin->replied_until_ms[seat]) << seat;
+    uint32_t replied = 1u << replica_address_book(replica)->own_index;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        replied |= (uint32_t)(now_ms < rejoin->replied_until_ms[member]) << member;
     }
     facts[PEERS_STAY] = (replied & rejoin->staying) != 0;
     facts[PEERS_RETURNED] =
@@ -255,16 +257,16 @@ static void hear_returning(bool *facts, const struct replica *replica, uint64_t 
 static void note_later_members(struct peer_facts *known, const struct replica *replica)
 {
     const struct paxos_config *heard = paxos_latest_of(replica_core(replica));
-    uint32_t seats = 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (mask_has(paxos_config_members(heard), seat) && heard->generation > 0 &&
-            member_index_find_node(known->settings, heard->name[seat]) == NULL) {
-            seats |= 1u << seat;
+    uint32_t members = 0;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (mask_has(paxos_config_members(heard), member) && heard->generation > 0 &&
+            member_index_find_node(known->settings, heard->name[member]) == NULL) {
+            members |= 1u << member;
         }
     }
-    if (seats != 0) {
+    if (members != 0) {
         known->later.text[0] = '\0';
-        member_index_add_names(replica_book(replica), seats, &known->later);
+        member_index_add_names(replica_address_book(replica), members, &known->later);
     }
     known->start.facts[PEERS_LATER] = known->later.text[0] != '\0';
 }
@@ -275,7 +277,7 @@ static void note_later_members(struct peer_facts *known, const struct replica *r
  */
 static void hear_founders(struct peer_facts *known,
                           const struct replica *replica,
-                          const struct paxos_sight *sights,
+                          const struct paxos_peer_status *statuses,
                           uint32_t others)
 {
     bool *facts = known->start.facts;
@@ -285,16 +287,17 @@ static void hear_founders(struct peer_facts *known,
     bool has_replaced = false;
     known->unwilling = others;
     facts[PEERS_DATA] = paxos_latest_of(core) != config || paxos_news_of(core).is_called;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct paxos_id id = sights[seat].cluster_id;
-        if (!mask_has(others, seat) || !sights[seat].is_seen) {
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        const struct paxos_id id = statuses[member].cluster_id;
+        if (!mask_has(others, member) || !statuses[member].is_seen) {
             continue;
         }
-        unseen &= ~(1u << seat);
-        known->unwilling &= ~((uint32_t)origin_is_one(id) << seat);
-        has_replaced |= !id_equal(sights[seat].incarnation, config->incarnation[seat]);
+        unseen &= ~(1u << member);
+        known->unwilling &= ~((uint32_t)origin_is_one(id) << member);
+        has_replaced |=
+            !id_equal(statuses[member].incarnation, config->incarnation[member]);
         facts[PEERS_DATA] |=
-            !origin_is_one(id) && !id_is_none(id) && !sights[seat].names_us;
+            !origin_is_one(id) && !id_is_none(id) && !statuses[member].names_us;
     }
     facts[PEERS_WILLING] = known->unwilling == 0;
     facts[PEERS_VOID] = unseen == 0 && has_replaced;
@@ -308,31 +311,31 @@ static void hear_founders(struct peer_facts *known,
  */
 struct start_plan peer_facts_step(struct peer_facts *known,
                                   struct replica *replica,
-                                  const struct seating *seating,
+                                  const struct member_layout *layout,
                                   uint64_t now_ms)
 {
     const struct paxos_core *core = replica_core(replica);
     bool *facts = known->start.facts;
-    struct paxos_sight sights[PAXOS_MEMBERS_MAX];
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct paxos_sight sight = paxos_sight_of(core, seat);
-        sights[seat] =
-            now_ms <= sight.seen_ms + SEEN_MS ? sight : (struct paxos_sight){0};
+    struct paxos_peer_status statuses[PAXOS_MEMBERS_MAX];
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        const struct paxos_peer_status status = paxos_peer_status_of(core, member);
+        statuses[member] =
+            now_ms <= status.seen_ms + SEEN_MS ? status : (struct paxos_peer_status){0};
     }
     peer_facts_take_config(known, paxos_config_of(core),
                            replica_settings_of(replica)->core.origin);
-    hear_members(known, replica, sights);
-    hear_clusters(known, replica, sights, now_ms);
+    hear_members(known, replica, statuses);
+    hear_clusters(known, replica, statuses, now_ms);
     if (!facts[DISK_STARTED]) {
-        hear_founders(known, replica, sights,
-                      seating->members & ~(1u << seating->book.own_seat));
+        hear_founders(known, replica, statuses,
+                      layout->members & ~(1u << layout->address_book.own_index));
     }
     hear_returning(facts, replica, now_ms);
-    swap_hear(&known->swap, replica, now_ms, facts);
-    known->newer = facts[RANKS_NEWER] ? 1u << known->swap.best : known->newer;
+    takeover_facts_hear(&known->takeover, replica, now_ms, facts);
+    known->newer = facts[RANKS_NEWER] ? 1u << known->takeover.best : known->newer;
     const struct start_plan plan = start_step(&known->start, START_RUNNING, now_ms);
     const struct wire_rank *best =
-        &replica_takeover_order(replica)->heard[known->swap.best];
+        &replica_takeover_order(replica)->heard[known->takeover.best];
     replica_fetch_rank(replica, plan.action == DO_FETCH ? best : NULL);
     bool stays = facts[WAS_SERVING] || (facts[PEERS_REPLACED] && facts[DISK_STAYED]);
     replica_stay_until(replica, stays ? now_ms + START_LISTEN_MS : 0);

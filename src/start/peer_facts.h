@@ -9,8 +9,8 @@
 #include "config/recovery.h"
 #include "replica/inspect.h"
 #include "start/member_index.h"
-#include "start/swap.h"
 #include "start/table.h"
+#include "start/takeover_facts.h"
 
 enum { RECOVERY_GENERATION = 1 }; // of the first Config of a recovered cluster
 
@@ -21,10 +21,10 @@ struct peer_facts { // begins as zero, and lasts as long as the process
     struct paxos_id cluster_id;
     struct error stayed; // the successors in the directory's note; the caller sets it
     uint64_t old_leader_until_ms;
-    struct swap swap;
+    struct takeover_facts takeover;
     // For messages:
     struct paxos_id other; // the last other cluster that was heard
-    uint32_t newer;        // masks of seats
+    uint32_t newer;        // masks of members
     uint32_t unproven;
     uint32_t unwilling;
     struct error later; // the names of members that are no founders
@@ -36,11 +36,11 @@ void peer_facts_take_settings(struct peer_facts *known, const struct settings *s
 void peer_facts_take_config(struct peer_facts *known,
                             const struct paxos_config *config,
                             struct paxos_id origin);
-void peer_facts_take_seating(struct peer_facts *known, const struct seating *seating);
+void peer_facts_take_layout(struct peer_facts *known, const struct member_layout *layout);
 /* While the node runs: takes the facts of the peers, and then a step. */
 struct start_plan peer_facts_step(struct peer_facts *known,
                                   struct replica *replica,
-                                  const struct seating *seating,
+                                  const struct member_layout *layout,
                                   uint64_t now_ms);
 
 bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor);

@@ -28,30 +28,31 @@ static const struct {
     "{data}/member was taken over from etcd, but the data in its directory consens is "
     "gone. To rejoin the other members, run etcdctl member remove and member add "
     "there, and set initial-cluster-state=existing. If no member has data left, "
-    "restore a snapshot or undo the swap (move-from-etcd.md); both lose later writes"},
+    "restore a snapshot or undo the migration (move-from-etcd.md); both lose later "
+    "writes"},
 [WHY_PARTIAL_LOG] = {ENGINE_EXIT_DAMAGED,
     "no member has a better log than this one, but {failure}"},
 [WHY_CORRUPT] = {ENGINE_EXIT_DAMAGED,
-    "etcd has the alarm CORRUPT, and a swap could give one member's wrong data to "
+    "etcd has the alarm CORRUPT, and a migration could give one member's wrong data to "
     "all" START_ETCD_AGAIN "all, find the corrupt one with etcdctl endpoint "
-    "hashkv --cluster, remove it, run etcdctl alarm disarm, and swap again"},
+    "hashkv --cluster, remove it, run etcdctl alarm disarm, and try again"},
 [WHY_FORCE_CORRUPT] = {ENGINE_EXIT_DAMAGED,
     "force-new-cluster is refused, because etcd has marked this member as corrupt. "
     "Use the flag on another member; writes that it had not received are lost. To "
     "keep this data all the same, first start etcd with the flag, and run etcdctl "
     "alarm disarm"},
-[WHY_SWAP_LEFT] = {.text =
+[WHY_TAKEOVER_LEFT] = {.text =
     "{node} has taken over from etcd, but has not served, and other members have "
     "imported again. Their data may be newer, so do not recover from this node: stop "
-    "it, undo its swap (move-from-etcd.md), and start it again"},
-[WHY_SWAP_SPLIT] = {.text =
+    "it, undo its migration (move-from-etcd.md), and start it again"},
+[WHY_TAKEOVER_SPLIT] = {.text =
     "other members wait with etcd's data, but {node} has served, {found}. Either side "
     "may have writes that the other lacks, so first start any member that is down. An "
-    "undo discards this node's writes since the swap, but saves them in a backup. If "
-    "etcd may have served since, undo the swap here (move-from-etcd.md), and compare "
-    "consens export --from BACKUP with etcdctl get. Otherwise give up the data of the "
-    "waiting members: stop them, and restart this node with force-new-cluster"},
-[WHY_SWAP_FORMED] = {.text = WAITS
+    "undo discards this node's writes since the migration, but saves them in a backup. "
+    "If etcd may have served since, undo the migration here (move-from-etcd.md), and "
+    "compare consens export --from BACKUP with etcdctl get. Otherwise give up the data "
+    "of the waiting members: stop them, and restart this node with force-new-cluster"},
+[WHY_TAKEOVER_FORMED] = {.text = WAITS
     "{found}. The directories of {formed} belong to a cluster of consens already. "
     "Either side may be newer: etcdctl endpoint status shows their revision. If they "
     "do not serve, follow their logs first; an undo there saves and discards their "
@@ -59,27 +60,27 @@ static const struct {
     "etcdctl member remove and member add there, and set "
     "initial-cluster-state=existing. To give up theirs for a restore, replace them "
     "too"},
-[WHY_SWAP_DIFFERS] = {.text = WAITS
+[WHY_TAKEOVER_DIFFERS] = {.text = WAITS
     "{found}. The members differ, so no cluster forms. To finish a restore, which "
     "discards later writes, restore one snapshot on all. Otherwise a member has "
     "missed a change of members, or is empty or corrupt" START_ETCD_AGAIN
     "those with data, and let them catch up. Compare them with etcdctl endpoint hashkv "
-    "--cluster, remove any member that is empty or corrupt, and swap again"},
-[WHY_SWAP_RESTORED] = {.text = WAITS
+    "--cluster, remove any member that is empty or corrupt, and try again"},
+[WHY_TAKEOVER_RESTORED] = {.text = WAITS
     "{found}. There is no response from {silent}: the cluster forms once all members "
     "are restored and run. If one is lost for good, start all others, and if they "
     "still say this, restore again with an initial-cluster that omits it"},
-[WHY_SWAP_SILENT] = {.text = WAITS
+[WHY_TAKEOVER_SILENT] = {.text = WAITS
     "{found}. There is no response from {silent}: the cluster forms once all members "
-    "are swapped, so start the same release of consens there. If it runs already, a "
+    "are migrated, so start the same release of consens there. If it runs already, a "
     "member may have missed a change of members. That needs etcd, and so does the "
     "removal of a member that is lost for good" START_ETCD_AGAIN "all that are left, "
-    "let them catch up, run etcdctl member remove for a lost one, and swap again. Only "
+    "let them catch up, run etcdctl member remove for a lost one, and try again. Only "
     "if etcd cannot serve, restart one node with force-new-cluster while the others "
     "run: it compares their logs, and names the next step"},
-[WHY_SWAP_WAITS] = {.text = WAITS
+[WHY_TAKEOVER_WAITS] = {.text = WAITS
     "{found}"},
-[WHY_SWAP_FETCHES] = {.text = WAITS
+[WHY_TAKEOVER_FETCHES] = {.text = WAITS
     "and fetches the data of {best}"},
 [WHY_IN_MEMBER] = {ENGINE_EXIT_DAMAGED,
     "{data} is the folder member of a data-dir. A new cluster there would be empty. To "

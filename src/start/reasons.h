@@ -25,11 +25,11 @@ enum start_warning { // the status shows one reason of each
     WARNING_OF_CLUSTERS,
     WARNING_OF_RESTORE,
     WARNING_OF_RECOVER,
-    WARNING_OF_SWAP, // the errors of requests show this one
+    WARNING_OF_TAKEOVER, // the errors of requests show this one
     START_WARNINGS,
 };
 
-// Begins each remedy that needs etcd, which no longer starts where a swap has finished (C13).
+// Begins each remedy that needs etcd, which no longer starts where a takeover has finished (C13).
 #define START_ETCD_AGAIN                                                                 \
     ". Unless member/snap is a plain file on some member, start etcd again on "
 
@@ -40,14 +40,14 @@ enum start_reason {
     WHY_PARTIAL_LOG,
     WHY_CORRUPT,
     WHY_FORCE_CORRUPT,
-    WHY_SWAP_LEFT,
-    WHY_SWAP_SPLIT,
-    WHY_SWAP_FORMED,
-    WHY_SWAP_DIFFERS,
-    WHY_SWAP_RESTORED,
-    WHY_SWAP_SILENT,
-    WHY_SWAP_WAITS,
-    WHY_SWAP_FETCHES,
+    WHY_TAKEOVER_LEFT,
+    WHY_TAKEOVER_SPLIT,
+    WHY_TAKEOVER_FORMED,
+    WHY_TAKEOVER_DIFFERS,
+    WHY_TAKEOVER_RESTORED,
+    WHY_TAKEOVER_SILENT,
+    WHY_TAKEOVER_WAITS,
+    WHY_TAKEOVER_FETCHES,
     WHY_IN_MEMBER,
     WHY_IN_NATIVE,
     WHY_IN_ETCD,

@@ -41,7 +41,7 @@ struct row {
 #define REFUSE(why) DO_REFUSE, WHY_##why
 #define WARN(why)   DO_NOTHING, WHY_##why
 #define NOT_SERVING -WAS_SERVING, -WAS_OUTLIVED
-#define SWAPPING    FILES_PENDING, -DISK_STARTED
+#define TAKING_OVER FILES_PENDING, -DISK_STARTED
 #define MAY_REJOIN  SET_REJOIN, -WAS_MEMBER, -WAS_STAGED
 
 // clang-format off
@@ -99,9 +99,9 @@ static const struct row TABLE[] = {
 {.phase = START_READ}, // Is the state of etcd's files imported? (C12, C13)
     // etcd may blame the wrong member or none, so its alarm stops each founder that knows it.
     {IF(FILES_CORRUPT, SET_FORCE), REFUSE(FORCE_CORRUPT)},
-    {IF(FILES_ALARM, -SEAT_ALONE), REFUSE(CORRUPT)},
+    {IF(FILES_ALARM, -SELF_ALONE), REFUSE(CORRUPT)},
     // An entry that cannot be executed matters only if no peer has a better log.
-    {IF(FILES_PARTIAL, SEAT_ALONE), REFUSE(PARTIAL_LOG)},
+    {IF(FILES_PARTIAL, SELF_ALONE), REFUSE(PARTIAL_LOG)},
     // A Config stays, because a peer may have START. With other data, etcd has run since.
     {IF(DISK_SAME, -WAS_RUN)},
     {ELSE, DO_IMPORT},
@@ -110,8 +110,8 @@ static const struct row TABLE[] = {
     {IF(-SET_URL)},
     // A backup begins a new cluster, so it cannot join one.
     {IF(-DISK_CONFIG, DISK_RESTORED), REFUSE(RESTORED_JOINS)},
-    // An empty node needs a seat. A member only checks, once, which cluster responds.
-    {IF(-URL_ASKED, -DISK_CONFIG, -SEAT_GIVEN), DO_ASK_TO_JOIN, .sets = URL_ASKED},
+    // An empty node needs a member index. A member only checks, once, which cluster responds.
+    {IF(-URL_ASKED, -DISK_CONFIG, -INDEX_GIVEN), DO_ASK_TO_JOIN, .sets = URL_ASKED},
     {IF(-URL_ASKED, -WAS_RUN), DO_ASK_URL, .sets = URL_ASKED},
     // Another cluster there is a mistake, unless a later question or server/rejoin deals with it.
     {IF(URL_OTHER, URL_WIPED)}, // it halts once it is called (Z8)
@@ -124,16 +124,16 @@ static const struct row TABLE[] = {
     {IF(URL_STRANGE, URL_ABSENT, MAY_REJOIN), .sets = WAS_DROPPED},
     {IF(URL_STRANGE), REFUSE(OUT_OF_TOUCH)},
 
-{.phase = START_SEATED}, // May it found an empty cluster? (Z8, Z17)
+{.phase = START_PLACED}, // May it found an empty cluster? (Z8, Z17)
     // It must not vote with another node's promises, and cannot rejoin without a member to ask.
     {IF(DISK_MISPLACED), REFUSE(MISPLACED)},
-    {IF(SEAT_ALONE, WAS_STAGED), REFUSE(REJOIN_ALONE)},
+    {IF(SELF_ALONE, WAS_STAGED), REFUSE(REJOIN_ALONE)},
     // A directory with data needs no empty cluster.
     {IF(DISK_CONFIG)},
     {IF(DISK_RESTORED)},
     // The operator expects data, and waiting would bring none.
-    {IF(SEAT_ALONE, SET_ETCD, SET_JOIN), REFUSE(EXISTING_ALONE)},
-    {IF(FILES_IN_ETCD, -SEAT_JOINED), REFUSE(IN_ETCD)},
+    {IF(SELF_ALONE, SET_ETCD, SET_JOIN), REFUSE(EXISTING_ALONE)},
+    {IF(FILES_IN_ETCD, -SELF_JOINED), REFUSE(IN_ETCD)},
     // The operator expects data that may still arrive, so the node waits.
     {IF(SET_RESTORE)},
     {IF(SET_RECOVER)},
@@ -141,7 +141,7 @@ static const struct row TABLE[] = {
     {IF(SET_JOIN_ONLY)},
     {IF(DISK_KEPT)},
     // A single node may be a wiped member, whose peers still dial it.
-    {IF(SEAT_ALONE, -WAS_RUN, -PORT_ASKED), DO_ASK_PORT, .sets = PORT_ASKED},
+    {IF(SELF_ALONE, -WAS_RUN, -PORT_ASKED), DO_ASK_PORT, .sets = PORT_ASKED},
     {IF(-PORT_DIALED), DO_FOUND, .sets = WAS_EMPTY},
 
 {.phase = START_RUNNING}, // Has the cluster been serving? (Z16)
@@ -188,8 +188,8 @@ static const struct row TABLE[] = {
     {IF(WAS_OUTLIVED), WARN(RECOVER_OUTLIVED)},
     // Another voter may have acknowledged writes that this one lacks.
     {IF(PEERS_NEWER), WARN(RECOVER_NEWER)},
-    {IF(SWAP_IMPORTED, SWAP_WAITING), WARN(SWAP_LEFT)},
-    {IF(SWAP_SPLIT), WARN(SWAP_SPLIT)},
+    {IF(TAKEOVER_IMPORTED, TAKEOVER_WAITING), WARN(TAKEOVER_LEFT)},
+    {IF(TAKEOVER_SPLIT), WARN(TAKEOVER_SPLIT)},
     {IF(SET_EVIDENCE, -PEERS_EVIDENCE), WARN(RECOVER_NO_EVIDENCE)},
     // Evidence needs a short wait. Mere silence needs a long one, as voters may be starting.
     {IF(SET_EVIDENCE), DO_RECOVER, WHY_RECOVER_SOON, LISTEN},
@@ -211,12 +211,13 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does force-new-cluster act? (Z18)
     {IF(-SET_FORCE)},
-    // A swap that has all its members needs no flag, nor does one that the others have finished.
-    {IF(SWAPPING, RANKS_ALL)},
-    {IF(SWAPPING, SWAP_FORMED)},
-    // The first member that is swapped lags, so the operator must learn which log is best.
-    {IF(SWAPPING, RANKS_NEWER), WARN(FORCE_NEWER)},
-    {IF(SWAPPING, -SEAT_ALONE), WARN(FORCE_DIALED)},
+    // A takeover that has all its members needs no flag, nor does one that the others have
+    // finished.
+    {IF(TAKING_OVER, RANKS_ALL)},
+    {IF(TAKING_OVER, TAKEOVER_FORMED)},
+    // The first member that is migrated lags, so the operator must learn which log is best.
+    {IF(TAKING_OVER, RANKS_NEWER), WARN(FORCE_NEWER)},
+    {IF(TAKING_OVER, -SELF_ALONE), WARN(FORCE_DIALED)},
     // As in etcd, the flag lets an empty directory found a cluster. The path may be wrong.
     {IF(WAS_EMPTY, -DISK_STARTED), WARN(FORCE_EMPTY)},
     {IF(WAS_EMPTY, WAS_FORCED), WARN(FORCE_EMPTY)},
@@ -224,21 +225,21 @@ static const struct row TABLE[] = {
     // The flag acts once, because it is often left in place.
     {IF(WAS_FORCED), WARN(FORCE_SPENT)},
     // Only a new cluster can give a member another name, and a single member loses nothing.
-    {IF(SEAT_ALONE, SET_NAME), DO_RECOVER},
+    {IF(SELF_ALONE, SET_NAME), DO_RECOVER},
     // Beside a quorum or a successor, a recovery would make a second cluster.
     {IF(PEERS_QUORUM), DO_NOTE_OUTLIVED, .sets = WAS_FORCED},
     {IF(PEERS_SUCCESSOR), DO_NOTE_OUTLIVED, .sets = WAS_FORCED},
     // The node recovers unless that has failed, or would drop the writes of a running member.
     {IF(WAS_FAILURE), WARN(FORCE_FAILED)},
     {IF(PEERS_NEWER), WARN(FORCE_NEWER)},
-    {IF(SWAP_IMPORTED, SWAP_WAITING), WARN(SWAP_LEFT)},
-    {IF(SWAP_SPLIT), WARN(SWAP_SPLIT)},
+    {IF(TAKEOVER_IMPORTED, TAKEOVER_WAITING), WARN(TAKEOVER_LEFT)},
+    {IF(TAKEOVER_SPLIT), WARN(TAKEOVER_SPLIT)},
     {ELSE, DO_RECOVER, .wait = LISTEN},
 
 {.phase = START_RUNNING, WARNING_OF_CLUSTERS}, // Does another cluster run? (Z16, Z17)
     {IF(-DISK_STARTED)},
     // A replaced member exchanges no votes, but an only voter needs none to lead.
-    {IF(DISK_REPLACED, SEAT_FOLLOWS), REFUSE(REPLACED)},
+    {IF(DISK_REPLACED, SELF_FOLLOWS), REFUSE(REPLACED)},
     {IF(DISK_REPLACED), WARN(REPLACED)},
     // A cluster that returns beside its successor stops before it takes writes. A node without
     // a quorum cannot tell, because its cluster may be serving elsewhere.
@@ -273,36 +274,37 @@ static const struct row TABLE[] = {
     {IF(DISK_RESTORED, FILES_CHANGED), DO_DISCARD},
     {IF(DISK_RESTORED)},
     // Only founders restore, and only if no node may have newer data than the backup.
-    {IF(-SEAT_FOUNDER)},
+    {IF(-SELF_FOUNDER)},
     {IF(PEERS_LATER), WARN(RESTORE_LATER)},
     {IF(PEERS_DATA), WARN(RESTORE_HEARS_DATA)},
     // The restart makes it forget a cluster that is gone.
-    {IF(SEAT_LEARNER), DO_RESTART, WHY_RESTORE_HEARS_DATA, LISTEN},
+    {IF(SELF_LEARNER), DO_RESTART, WHY_RESTORE_HEARS_DATA, LISTEN},
     // All founders must begin with the same backup.
     {IF(-PEERS_WILLING), WARN(RESTORE_WAITS)},
     {IF(FILES_BAD), WARN(RESTORE_BAD_FILE)},
     {ELSE, DO_RESTORE, .wait = LISTEN},
 
-{.phase = START_RUNNING, WARNING_OF_SWAP}, // Why does a swap not finish? (C12)
+{.phase = START_RUNNING, WARNING_OF_TAKEOVER}, // Why does a takeover not finish? (C12)
     // Only a directory that has never followed a leader knows that an undo loses nothing.
-    {IF(DISK_STARTED, SWAP_IMPORTED, SWAP_WAITING, -PEERS_QUORUM), WARN(SWAP_LEFT)},
+    {IF(DISK_STARTED, TAKEOVER_IMPORTED, TAKEOVER_WAITING, -PEERS_QUORUM),
+     WARN(TAKEOVER_LEFT)},
     // After a partial undo, both programs may have served. A quorum shows that etcd has not.
-    {IF(SWAP_SPLIT, -PEERS_QUORUM), WARN(SWAP_SPLIT)},
+    {IF(TAKEOVER_SPLIT, -PEERS_QUORUM), WARN(TAKEOVER_SPLIT)},
     {IF(DISK_STARTED)},
     // An empty node is concerned only if its peers wait for it, and it has no cluster to join.
-    {IF(-SWAP_IMPORTED, -SWAP_WAITING)},
-    {IF(-SWAP_IMPORTED, SWAP_FORMED)},
+    {IF(-TAKEOVER_IMPORTED, -TAKEOVER_WAITING)},
+    {IF(-TAKEOVER_IMPORTED, TAKEOVER_FORMED)},
     // A cluster may have served, so no remedy that returns to etcd's data is safe beside it.
-    {IF(SWAP_FORMED), WARN(SWAP_FORMED)},
+    {IF(TAKEOVER_FORMED), WARN(TAKEOVER_FORMED)},
     // Only etcd can change its members, or tell which of them is right.
-    {IF(SWAP_EMPTY), WARN(SWAP_DIFFERS)},
-    {IF(RANKS_CONFLICT), WARN(SWAP_DIFFERS)},
+    {IF(TAKEOVER_EMPTY), WARN(TAKEOVER_DIFFERS)},
+    {IF(RANKS_CONFLICT), WARN(TAKEOVER_DIFFERS)},
     // A restore can be repeated without loss, on machines that may have no etcd.
-    {IF(SWAP_SILENT, RANKS_RESTORED), WARN(SWAP_RESTORED)},
-    {IF(SWAP_SILENT), WARN(SWAP_SILENT)},
-    {ELSE, WARN(SWAP_WAITS)},
+    {IF(TAKEOVER_SILENT, RANKS_RESTORED), WARN(TAKEOVER_RESTORED)},
+    {IF(TAKEOVER_SILENT), WARN(TAKEOVER_SILENT)},
+    {ELSE, WARN(TAKEOVER_WAITS)},
 
-{.phase = START_RUNNING, WARNING_OF_SWAP}, // With whose data does it form? (C14)
+{.phase = START_RUNNING, WARNING_OF_TAKEOVER}, // With whose data does it form? (C14)
     {IF(-FILES_PENDING)},
     // A Config ends the choice, unless it names a directory that is gone and so can never start.
     {IF(DISK_CONFIG, -DISK_STARTED, PEERS_VOID), DO_IMPORT, .wait = LISTEN},
@@ -316,7 +318,7 @@ static const struct row TABLE[] = {
     // Only equal states form a cluster, so each founder takes that one, if it is complete.
     {IF(RANKS_PARTIAL)},
     {IF(RANKS_SAME, -FILES_FETCHED)},
-    {ELSE, DO_FETCH, WHY_SWAP_FETCHES},
+    {ELSE, DO_FETCH, WHY_TAKEOVER_FETCHES},
 
 {.phase = START_RUNNING, WARNING_OF_CLUSTERS}, // Why does an empty node not found? (Z17)
     {IF(DISK_CONFIG)},
@@ -324,7 +326,7 @@ static const struct row TABLE[] = {
     // The caller may have been a stranger, so the node tries again once it has listened.
     {IF(PORT_DIALED), DO_RESTART, .wait = LISTEN}, // the core halts if a member calls
     // Unless it is joining a cluster, the operator learns what holds it back.
-    {IF(SEAT_LEARNER)},
+    {IF(SELF_LEARNER)},
     {IF(SET_ADOPT), WARN(EMPTY_ADOPTS)},
     {IF(SET_JOIN_ONLY, -SET_RESTORE), WARN(EMPTY_JOINS_ONLY)},
     {IF(DISK_KEPT, -SET_RESTORE, -SET_RECOVER), WARN(EMPTY_BESIDE_KEPT)},
@@ -336,7 +338,7 @@ static const struct row TABLE[] = {
     // A node that is no member restarts on a stage.
     {IF(WAS_DROPPED), DO_RESTART},
     // From here on, a removal is meant for this process, which must not undo it.
-    {IF(SEAT_FOLLOWS), .sets = WAS_MEMBER},
+    {IF(SELF_FOLLOWS), .sets = WAS_MEMBER},
     {IF(-DISK_CONFIG), .sets = WAS_MEMBER},
     // A restored cluster has taken so many voters that the old one needs this vote no more.
     {IF(SET_REJOIN, PEERS_SUPERSEDED), DO_RESTART, .sets = WAS_DROPPED},

@@ -24,7 +24,7 @@ enum start_phase {     // in this order; each knows more facts
     START_LOCKED,
     START_READ,   // etcd's files; only in an import
     START_OPENED, // the log
-    START_SEATED,
+    START_PLACED,
     START_RUNNING,
     START_REMOVED, // the core has halted for that reason
 };

@@ -90,8 +90,8 @@ wal_set_error(struct wal *wal, enum wal_status status, const char *format, ...)
 enum wal_status
 wal_fail(struct wal *wal, const char *action, const char *name, int error);
 
-/* This node's seat in the Config; not below member_count if it has none. */
-uint32_t wal_find_seat(const struct wal *wal, const struct paxos_config *config);
+/* This node's member index in the Config; not below member_count if it has none. */
+uint32_t wal_find_index(const struct wal *wal, const struct paxos_config *config);
 
 /* True if the superblock names this node as the only voter: no peer can detect a lost end. */
 bool wal_is_alone(const struct wal *wal);

@@ -150,12 +150,12 @@ static void prefer_superblock(struct wal *wal)
     if (state->state_token > superblock->token) {
         return;
     }
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (id_equal(state->config.incarnation[seat],
-                     superblock->config.incarnation[seat])) {
-            raise_watermark(&state->watermarks[seat], &superblock->watermarks[seat]);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (id_equal(state->config.incarnation[member],
+                     superblock->config.incarnation[member])) {
+            raise_watermark(&state->watermarks[member], &superblock->watermarks[member]);
         } else {
-            state->watermarks[seat] = superblock->watermarks[seat];
+            state->watermarks[member] = superblock->watermarks[member];
         }
     }
     state->config = superblock->config;

@@ -159,17 +159,17 @@ static void put_members(uint8_t *at, const struct paxos_config *config)
 }
 
 /*
- * Config and watermarks, little endian. There are 7 seats:
+ * Config and watermarks, little endian. There are 7 member indexes:
  *
  *    0  16  cluster id
  *   16   4  epoch
- *   20   4  highest seat in use, plus one
+ *   20   4  highest member index in use, plus one
  *   24   4  1: the cluster has started (C8)
  *   28   4  1: this node is a learner (M1)
- *   32  28  node number of each seat's member, 4 bytes each
+ *   32  28  node number of each member, 4 bytes each
  *   60   4  zero
- *   64 112  incarnation of each seat's member, 16 bytes each
- *  176      for each seat 32 bytes:
+ *   64 112  incarnation of each member, 16 bytes each
+ *  176      for each member 32 bytes:
  *              0   8  boot: the highest that its member has reported (G3)
  *              8   8  block: likewise
  *             16  12  promised: likewise (epoch, round, node)
@@ -178,7 +178,7 @@ static void put_members(uint8_t *at, const struct paxos_config *config)
  * The rest is present only after a change of members (Z1):
  *
  *  400   4  generation, not 0
- *  404  12  masks of seats: vacant, learners, replicas
+ *  404  12  masks of members: vacant, learners, replicas
  *  416   8  digest of the founders' incarnations
  *  424  56  digest of each member's name, 8 bytes each
  */
@@ -191,7 +191,7 @@ void record_pack_state(uint8_t *to,
     field_put_u32(&at, config->epoch);
     field_put_u32(&at, config->member_count);
     field_put_u32(&at, config->started);
-    field_put_u32(&at, config->is_guest);
+    field_put_u32(&at, config->is_joining);
     for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         field_put_u32(&at, config->node[i]);
     }
@@ -237,7 +237,7 @@ bool record_unpack_state(struct cs_view state,
     out_config->epoch = field_take_u32(&at);
     out_config->member_count = field_take_u32(&at);
     out_config->started = field_take_u32(&at);
-    out_config->is_guest = field_take_u32(&at);
+    out_config->is_joining = field_take_u32(&at);
     for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         out_config->node[i] = field_take_u32(&at);
     }
@@ -252,7 +252,7 @@ bool record_unpack_state(struct cs_view state,
         out_config->named[i] = field_take_u32(&at);
     }
     return out_config->member_count <= PAXOS_MEMBERS_MAX && out_config->started <= 1 &&
-           out_config->is_guest <= 1 &&
+           out_config->is_joining <= 1 &&
            (state.bytes == RECORD_STATE_BYTES || take_members(at, out_config));
 }
 

@@ -72,8 +72,8 @@ cs_slot last_served_read(const struct files *files,
 /* ---- members ---- */
 
 /*
- * The names and addresses that this node knows (Z9): a packed address book (wire/card.h), which has
- * its own checksum.
+ * The names and addresses that this node knows (Z9): a packed address book (wire/member_info.h),
+ * which has its own checksum.
  */
 #define MEMBERS_FILE_NAME "members"
 

@@ -157,13 +157,13 @@ void stale_check_ready(const struct wal *wal,
  * True if the node has followed a leader, or received a new incarnation, since --adopt took effect.
  * A longer log does not prove that during phase 1, which also fetches entries.
  */
-static bool has_progressed(const struct wal *wal, uint32_t seat)
+static bool has_progressed(const struct wal *wal, uint32_t member)
 {
     const struct adoption *adoption = &wal->superblock.adoption;
     const struct log_state *state = &wal->state;
     bool is_following = paxos_ballot_compare(state->promised, state->accepted) == 0;
     bool has_new_leader = paxos_ballot_compare(state->accepted, adoption->accepted) != 0;
-    bool is_renamed = state->config.node[seat] != adoption->node;
+    bool is_renamed = state->config.node[member] != adoption->node;
     return has_new_leader || is_renamed ||
            (is_following && state->length > adoption->length);
 }
@@ -174,22 +174,22 @@ static bool decide_adoption(struct wal *wal, enum wal_staleness staleness)
     const struct wal_settings *settings = &wal->settings;
     const struct log_state *state = &wal->state;
     struct adoption *adoption = &wal->superblock.adoption;
-    uint32_t seat = wal_find_seat(wal, &state->config);
-    bool has_past = state->config.started != 0 && seat < state->config.member_count;
+    uint32_t member = wal_find_index(wal, &state->config);
+    bool has_past = state->config.started != 0 && member < state->config.member_count;
     if (!settings->adopts || !settings->adopts_once) {
         *adoption = (struct adoption){0};
         return settings->adopts && has_past && !settings->is_restart;
     }
     if (adoption->stage == ADOPTION_NONE && has_past) {
         *adoption = (struct adoption){.stage = ADOPTION_BEGUN,
-                                      .node = state->config.node[seat],
+                                      .node = state->config.node[member],
                                       .accepted = state->accepted,
                                       .length = state->length};
-    } else if (!has_past || staleness != WAL_STALE_NONE || has_progressed(wal, seat)) {
+    } else if (!has_past || staleness != WAL_STALE_NONE || has_progressed(wal, member)) {
         adoption->stage = ADOPTION_OVER;
     }
     // A peer has just proved the directory stale: adopting it again would loop forever.
-    bool is_refuted = settings->is_restart && state->config.is_guest != 0;
+    bool is_refuted = settings->is_restart && state->config.is_joining != 0;
     return adoption->stage == ADOPTION_BEGUN && !is_refuted;
 }
 
@@ -203,8 +203,8 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
     struct paxos_config *config = &wal->state.config;
     out->is_adopted = decide_adoption(wal, out->staleness);
     if (out->is_adopted) {
-        struct paxos_id member = config->incarnation[wal_find_seat(wal, config)];
-        config->is_guest = 0;
+        struct paxos_id member = config->incarnation[wal_find_index(wal, config)];
+        config->is_joining = 0;
         wal->superblock.member = member;
         if (id_equal(member, wal->superblock.incarnation)) {
             wal->superblock.member = (struct paxos_id){0}; // means: the incarnation
@@ -217,7 +217,7 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
     // Writes the whole recovered state, not only the new config. With an older token in the
     // superblock, the next start would prefer the config of a record. With the old floor, a torn
     // block at the position of the missing ones would count as damage.
-    config->is_guest = 1;
+    config->is_joining = 1;
     wal->superblock.member = settings->fresh_incarnation;
     wal->boot = wal->superblock.boot; // this start has no number yet
     return wal_write_superblock(wal);

@@ -83,9 +83,9 @@ struct copy {
 static uint32_t version_of(const struct superblock *superblock)
 {
     bool has_learners =
-        superblock->config.is_guest != 0 || !id_is_none(superblock->member);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        has_learners = has_learners || superblock->config.named[seat] != 0;
+        superblock->config.is_joining != 0 || !id_is_none(superblock->member);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        has_learners = has_learners || superblock->config.named[member] != 0;
     }
     if (superblock->config.generation > 0) {
         return SUPERBLOCK_CHANGE_VERSION;

@@ -34,7 +34,7 @@ enum adoption_stage {
 struct adoption {   // makes --adopt act only once (M6)
     uint32_t stage; // enum adoption_stage
     // When the flag first took effect:
-    uint32_t node; // number of this seat's member
+    uint32_t node; // number of this member
     struct paxos_ballot accepted;
     cs_slot length;
 };

@@ -342,7 +342,7 @@ enum wal_status wal_renew_superblock(struct wal *wal)
 
 static void make_learner(struct superblock *superblock, const void *fresh_incarnation)
 {
-    superblock->config.is_guest = 1;
+    superblock->config.is_joining = 1;
     superblock->member = *(const struct paxos_id *)fresh_incarnation;
 }
 

@@ -51,9 +51,9 @@ struct wal_settings {
     uint64_t boot_step;
     bool is_alone; // no peers are configured; read only while no Config is known
     struct paxos_id fresh_incarnation; // for a new directory or a stale one
-    uint32_t seat;                     // this node's until the first change of members
-    uint64_t name; // its digest, which identifies the seat after that (paxos_config.name)
-    bool adopts;   // --adopt: the directory counts as the newest
+    uint32_t member_index;             // this node's until the first change of members
+    uint64_t name;    // its digest, which then identifies the member (paxos_config.name)
+    bool adopts;      // --adopt: the directory counts as the newest
     bool adopts_once; // the flag may be left in a unit file: it acts only once (M6)
     bool is_restart;  // this process has opened the directory before
     struct progress *progress; // or NULL
@@ -106,7 +106,7 @@ enum wal_staleness {
     WAL_STALE_MIXED, // superblock and log date from different times
 };
 
-struct wal_keep { // a wish to keep the slots after `slot` for a peer (S12)
+struct wal_keep { // a request to keep the slots after `slot` for a peer (S12)
     cs_slot slot;
     uint64_t bytes_max; // it is ignored if that takes more in additional segments
 };

@@ -1,5 +1,6 @@
 /*
- * announcement.h - the value of `announce`: the addresses of a node that its card does not hold.
+ * announcement.h - the value of `announce`: the addresses of a node that its member info does not
+ * hold.
  *
  *   without inner addresses                  ETCD
  *   otherwise, separated by single spaces    ETCD INNER_ETCD INNER_CLIENT

@@ -1,7 +1,7 @@
 /*
  * cluster.c - a cluster report as bytes. Only fronts of the same process read it.
  *
- *   report  99 leader decided applied state_bytes state_bytes_max is_full troubles
+ *   report  99 leader decided applied state_bytes state_bytes_max is_full problems
  *              compaction_mark [member...]
  *   member  99 id name peer url is_learner is_reserved is_unstarted peer_urls client_urls
  */
@@ -29,7 +29,7 @@ void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *rep
     writer_put_u64(out, report->state_bytes);
     writer_put_u64(out, report->state_bytes_max);
     writer_put_u64(out, report->is_full);
-    writer_put_u64(out, report->troubles);
+    writer_put_u64(out, report->problems);
     writer_put_u64(out, report->compaction_mark);
     writer_put_array(out, report->member_count);
     for (uint32_t i = 0; i < report->member_count; i++) {
@@ -58,7 +58,7 @@ bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_repo
     out_report->state_bytes = reader_take_u64(&reader, UINT64_MAX);
     out_report->state_bytes_max = reader_take_u64(&reader, UINT64_MAX);
     out_report->is_full = reader_take_u64(&reader, 1) == 1;
-    out_report->troubles = (uint32_t)reader_take_u64(&reader, TROUBLES_ALL);
+    out_report->problems = (uint32_t)reader_take_u64(&reader, PROBLEMS_ALL);
     out_report->compaction_mark = reader_take_u64(&reader, UINT64_MAX);
     out_report->member_count = reader_take_array(&reader, 0, CLUSTER_MEMBERS_MAX);
     for (uint32_t i = 0; i < out_report->member_count; i++) {

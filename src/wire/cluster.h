@@ -25,13 +25,13 @@ struct cluster_member {
 // Members without an entry, and reservations.
 enum { CLUSTER_MEMBERS_MAX = 2 * PAXOS_MEMBERS_MAX };
 
-enum cluster_trouble { // of this node; health checks tell them to anybody
-    TROUBLE_FULL = 1 << 0,
-    TROUBLE_NO_VOTE = 1 << 1,    // it is a learner or a replica
-    TROUBLE_JOINING = 1 << 2,    // it is a learner that is not ready for that reason
-    TROUBLE_UNREADABLE = 1 << 3, // it serves no serializable read
-    TROUBLE_UNREADY = 1 << 4,    // it serves no linearizable read; never in a report
-    TROUBLES_ALL = (1 << 5) - 1,
+enum cluster_problem { // of this node; health checks tell them to anybody
+    PROBLEM_FULL = 1 << 0,
+    PROBLEM_NO_VOTE = 1 << 1,    // it is a learner or a replica
+    PROBLEM_JOINING = 1 << 2,    // it is a learner that is not ready for that reason
+    PROBLEM_UNREADABLE = 1 << 3, // it serves no serializable read
+    PROBLEM_UNREADY = 1 << 4,    // it serves no linearizable read; never in a report
+    PROBLEMS_ALL = (1 << 5) - 1,
 };
 
 struct cluster_report {    // views are borrowed
@@ -41,7 +41,7 @@ struct cluster_report {    // views are borrowed
     uint64_t state_bytes;
     uint64_t state_bytes_max; // the quota; UINT64_MAX: none
     bool is_full;             // writes that need space are refused
-    uint32_t troubles;
+    uint32_t problems;
     uint64_t compaction_mark;
     uint32_t member_count;
     struct cluster_member members[CLUSTER_MEMBERS_MAX];

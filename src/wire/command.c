@@ -10,7 +10,7 @@
  *          | 92 branches 93 session sequence acknowledged
  *          | 92 command user                                  one of the above; user is not 0
  *          | 93 command user generation                       generation is not 0 (U9)
- *   element  94 origin_seat origin_boot request_id command
+ *   element  94 origin_index origin_boot request_id command
  *   batch    dd count(4, big endian) element...               the payload of a slot
  *   level    an integer from 2 on                             the payload that raises the level
  *
@@ -44,7 +44,7 @@ enum {
     COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9 + 5,
 };
 
-static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
+static_assert(PAXOS_MEMBERS_MAX <= 128, "a member index packs into one byte");
 static_assert(COMMAND_OVERHEAD_BYTES_MAX + LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
                   LIMIT_COMMAND_BYTES,
               "the largest command is a legal one");
@@ -265,11 +265,11 @@ void batch_append(struct batch_builder *builder,
 {
     CHECK(builder->bytes.bytes >= BATCH_HEAD_BYTES);
     CHECK(builder->command_count < LIMIT_BATCH_COMMANDS);
-    CHECK(origin->seat < PAXOS_MEMBERS_MAX);
+    CHECK(origin->member_index < PAXOS_MEMBERS_MAX);
     uint8_t *to = buffer_reserve(&builder->bytes,
                                  BATCH_ELEMENT_HEAD_BYTES_MAX + packed_command.bytes);
     to = writer_store_array(to, ELEMENT_FIELDS);
-    to = writer_store_u64(to, origin->seat);
+    to = writer_store_u64(to, origin->member_index);
     to = writer_store_u64(to, origin->boot);
     to = writer_store_u64(to, origin->request_id);
     writer_commit(&builder->bytes, store_view(to, packed_command));
@@ -319,7 +319,7 @@ bool batch_take(struct reader *reader,
                 struct command *out_command)
 {
     (void)reader_take_array(reader, ELEMENT_FIELDS, ELEMENT_FIELDS);
-    out_origin->seat = (uint32_t)reader_take_u64(reader, PAXOS_MEMBERS_MAX - 1);
+    out_origin->member_index = (uint32_t)reader_take_u64(reader, PAXOS_MEMBERS_MAX - 1);
     out_origin->boot = reader_take_u64(reader, UINT64_MAX);
     out_origin->request_id = reader_take_u64(reader, UINT64_MAX);
     return command_unpack(reader, out_command);

@@ -14,7 +14,7 @@
 #include "wire/reader.h"
 
 struct command_origin {
-    uint32_t seat;
+    uint32_t member_index;
     uint64_t boot;
     uint64_t request_id;
 };
@@ -28,7 +28,8 @@ void command_pack(struct cs_buffer *out, const struct command *command);
 size_t command_bytes_max(const struct command *command);
 bool command_unpack(struct reader *reader, struct command *out_command);
 
-enum { BATCH_ELEMENT_HEAD_BYTES_MAX = 1 + 1 + 9 + 9 }; // array, seat, boot, request_id
+// array, member index, boot, request_id
+enum { BATCH_ELEMENT_HEAD_BYTES_MAX = 1 + 1 + 9 + 9 };
 
 /* A batch is built by appending elements of already packed commands, then sealing. */
 struct batch_builder {

@@ -10,7 +10,7 @@
     FLAG(config.started), NAMED(config, 0), NAMED(config, 1), NAMED(config, 2), \
     NAMED(config, 3), NAMED(config, 4), NAMED(config, 5), NAMED(config, 6)
 #define MASK(member)   U32_UP_TO(member, (1U << PAXOS_MEMBERS_MAX) - 1)
-#define TROUBLE(member) U32_UP_TO(member, PAXOS_TROUBLE_DOWN)
+#define PROBLEM(member) U32_UP_TO(member, PAXOS_PROBLEM_DOWN)
 #define CHANGES(config) \
     U32(config.generation), MASK(config.vacant), MASK(config.learners), \
     MASK(config.replicas), U64(config.founders), U64(config.name[0]), \
@@ -21,26 +21,26 @@
 #define OWNER struct paxos_message
 
 static const struct field HEADER[] = {
-    SEAT(from), SEAT(to), U32(epoch), PAIR(cluster_id), PAIR(from_incarnation),
+    INDEX(from), INDEX(to), U32(epoch), PAIR(cluster_id), PAIR(from_incarnation),
     PAIR(to_incarnation), U64(boot), BALLOT(ballot),
 };
 
 static const struct field HELLO[] = {
-    SEAT(hello.author), FLAG(hello.relayed), PAIR(hello.incarnation),
+    INDEX(hello.author), FLAG(hello.relayed), PAIR(hello.incarnation),
     PAIR(hello.cluster_id), U64(hello.boot), U64(hello.nonce), U64(hello.block),
     BALLOT(hello.promised),
 };
 
 static const struct field HELLO_REPLY[] = {
-    SEAT(hello_reply.author), SEAT(hello_reply.about),
+    INDEX(hello_reply.author), INDEX(hello_reply.about),
     PAIR(hello_reply.author_incarnation), PAIR(hello_reply.author_cluster_id),
     U64(hello_reply.about_boot), U64(hello_reply.about_nonce),
     U64(hello_reply.seen.boot), U64(hello_reply.seen.block),
-    BALLOT(hello_reply.seen.promised), U64(hello_reply.twin_nonce),
+    BALLOT(hello_reply.seen.promised), U64(hello_reply.clone_nonce),
     PAIR(hello_reply.known_incarnation),
 };
 
-static_assert(PAXOS_MEMBERS_MAX == 7, "Configs list every seat");
+static_assert(PAXOS_MEMBERS_MAX == 7, "Configs list every member");
 
 static const struct field FORM[] = {
     PAIR(form.config.cluster_id), U32(form.config.epoch), COUNT(form.config.member_count),
@@ -55,11 +55,11 @@ static const struct field HEARTBEAT_REPLY[] = {
     BALLOT(heartbeat_reply.leader), BALLOT(heartbeat_reply.promised),
     SLOT(heartbeat_reply.durable), SLOT(heartbeat_reply.decided),
     PAIR(heartbeat_reply.decided_chain), U64(heartbeat_reply.block),
-    FLAG(heartbeat_reply.happy), FLAG(heartbeat_reply.gated),
+    FLAG(heartbeat_reply.happy), FLAG(heartbeat_reply.recovering),
     U32(heartbeat_reply.disk_us), FLAG(heartbeat_reply.abstains),
 };
 
-static const struct field HEARTBEAT_REPLY_REST[] = {TROUBLE(heartbeat_reply.trouble)};
+static const struct field HEARTBEAT_REPLY_REST[] = {PROBLEM(heartbeat_reply.problem)};
 
 static const struct field PREPARE[] = {
     SLOT(prepare.decided), BALLOT(prepare.accepted), SLOT(prepare.length),
@@ -102,7 +102,7 @@ static const struct field ENTRIES[] = {
 
 static const struct field OFFER[] = {SLOT(offer.slot), PAIR(offer.chain)};
 
-static const struct field HANDOVER[] = {SEAT(handover.target)};
+static const struct field HANDOVER[] = {INDEX(handover.target)};
 
 static const struct field PREPARE_MEMBERS[] = {
     SLOT(prepare.decided), BALLOT(prepare.accepted), SLOT(prepare.length),
@@ -110,21 +110,23 @@ static const struct field PREPARE_MEMBERS[] = {
 };
 
 static const struct field MEMBERS[] = {
-    CONFIG(members.config), FLAG(members.config.is_guest), U64(members.asks),
+    CONFIG(members.config), FLAG(members.config.is_joining), U64(members.asks),
     U64(members.answers),
 };
 
-static const struct field ROSTER[] = {
-    CONFIG(roster.config), CHANGES(roster.config), FLAG(roster.config.is_guest),
-    U64(roster.name), MASK(roster.answering), FLAG(roster.is_settled),
-    FLAG(roster.is_reply), FLAG(roster.joins), FLAG(roster.is_replica),
+static const struct field CONFIG_MESSAGE[] = {
+    CONFIG(config_message.config), CHANGES(config_message.config),
+    FLAG(config_message.config.is_joining), U64(config_message.name),
+    MASK(config_message.answering), FLAG(config_message.is_settled),
+    FLAG(config_message.is_reply), FLAG(config_message.joins),
+    FLAG(config_message.is_replica),
 };
 
-static const struct field ROSTER_REST[] = {
-    U32_UP_TO(roster.ticket, PAXOS_TICKET_NAME_TAKEN),
+static const struct field CONFIG_MESSAGE_REST[] = {
+    U32_UP_TO(config_message.ticket, PAXOS_TICKET_NAME_TAKEN),
 };
 
-static const struct field CHANGE_REPLY_REST[] = {TROUBLE(change.trouble)};
+static const struct field CHANGE_REPLY_REST[] = {PROBLEM(change.problem)};
 
 static const struct field CHANGE[] = {
     U64(change.id), U64(change.name), U32(change.kind), U32(change.verdict),
@@ -167,7 +169,7 @@ static const struct fields FIELDS_BY_TYPE[PAXOS_MESSAGE_TYPES] = {
     [PAXOS_PREPARE_MEMBERS] = FIELDS_OF(PREPARE_MEMBERS),
     [PAXOS_MEMBERS] = FIELDS_OF(MEMBERS),
     [PAXOS_OFFER] = FIELDS_OF(OFFER),
-    [PAXOS_ROSTER] = FIELDS_OF(ROSTER),
+    [PAXOS_CONFIG] = FIELDS_OF(CONFIG_MESSAGE),
     [PAXOS_CHANGE] = FIELDS_OF(CHANGE),
     [PAXOS_CHANGE_REPLY] = FIELDS_OF(CHANGE),
 };
@@ -186,9 +188,9 @@ static const struct {
     [PAXOS_ACCEPT_SYNC] = {FIELDS_OF(ACCEPT_SYNC_REST),
                            AT_U32(accept_sync.config.generation)},
     [PAXOS_HEARTBEAT_REPLY] = {FIELDS_OF(HEARTBEAT_REPLY_REST),
-                               AT_U32(heartbeat_reply.trouble)},
-    [PAXOS_ROSTER] = {FIELDS_OF(ROSTER_REST), AT_U32(roster.ticket)},
-    [PAXOS_CHANGE_REPLY] = {FIELDS_OF(CHANGE_REPLY_REST), AT_U32(change.trouble)},
+                               AT_U32(heartbeat_reply.problem)},
+    [PAXOS_CONFIG] = {FIELDS_OF(CONFIG_MESSAGE_REST), AT_U32(config_message.ticket)},
+    [PAXOS_CHANGE_REPLY] = {FIELDS_OF(CHANGE_REPLY_REST), AT_U32(change.problem)},
 };
 
 struct fields core_fields_of_header(void)

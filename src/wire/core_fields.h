@@ -15,8 +15,8 @@ struct fields core_fields_of_type(uint32_t type);
 /* The fields that follow those of the type if core_fields_has_change(). */
 struct fields core_fields_of_change(uint32_t type);
 /*
- * True if the message needs the kind WIRE_CORE_CHANGED. It has a trouble (Z12), a ticket
- * (Z15), or a changed Config (Z1) outside a ROSTER.
+ * True if the message needs the kind WIRE_CORE_CHANGED. It carries a health problem (Z12), a ticket
+ * (Z15), or a changed Config (Z1) outside a Config message.
  */
 bool core_fields_has_change(const struct paxos_message *message);
 

@@ -40,7 +40,7 @@ void fields_take(struct reader *reader, struct fields fields, void *owner);
 #define U64(member)    U64_UP_TO(member, UINT64_MAX)
 #define U32(member)    U32_UP_TO(member, UINT32_MAX)
 #define SLOT(member)   U64_UP_TO(member, SLOT_MAX)
-#define SEAT(member)   U32_UP_TO(member, PAXOS_MEMBERS_MAX - 1)
+#define INDEX(member)  U32_UP_TO(member, PAXOS_MEMBERS_MAX - 1)
 #define FLAG(member)   U32_UP_TO(member, 1)
 #define COUNT(member)  U32_UP_TO(member, PAXOS_MEMBERS_MAX)
 // A member cannot be parenthesized. NOLINTBEGIN(bugprone-macro-parentheses)

@@ -26,7 +26,7 @@ bool member_list_edit(struct cs_view list,
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < sizeof FIELDS / sizeof *FIELDS; k++) {
             json_t *value = json_object_get(json_array_get(members, i), FIELDS[k]);
-            char text[CARD_ADDRESS_BYTES] = "";
+            char text[MEMBER_ADDRESS_BYTES] = "";
             if (json_is_string(value)) {
                 (void)snprintf(text, sizeof text, "%s", json_string_value(value));
             }

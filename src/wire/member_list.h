@@ -6,13 +6,13 @@
 #ifndef CONSENS_WIRE_MEMBER_LIST_H
 #define CONSENS_WIRE_MEMBER_LIST_H
 
-#include "wire/card.h"
+#include "wire/member_info.h"
 
 /* Gets each text of a member's `url`, `client` and `client_secure`. True: it has changed it. */
 typedef bool member_list_editor(const void *context,
                                 const char *field,
                                 size_t member_count,
-                                char text[CARD_ADDRESS_BYTES]);
+                                char text[MEMBER_ADDRESS_BYTES]);
 
 /* Appends the edited list. False: nothing has changed, and nothing was appended. */
 bool member_list_edit(struct cs_view list,

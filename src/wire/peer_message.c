@@ -7,8 +7,8 @@
  *   CORE     type from to epoch cluster_id(2) from_incarnation(2) to_incarnation(2) boot
  *            ballot(3) field... entry...      fields: by type, see core_fields.c
  *     entry  time_ms type digest(2) payload   only in ACCEPT_SYNC, ACCEPT and ENTRIES
- *            A ROSTER ends with its cards: one bin, see card.c
- *   CORE_CHANGED   the same, with the rest of the message's Config, its trouble or its ticket
+ *            A Config message ends with the member info: one bin, see member_info.c
+ *   CORE_CHANGED   the same, with the rest of the message's Config, its problem or its ticket
  *   FORWARD  from to cluster_id(2) boot sequence ballot(3) batch
  *   REFUSED  from to cluster_id(2) boot sequence status request_id...
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
@@ -24,8 +24,8 @@
  * exactly the length for its kind and type, with at most LIMIT_MESSAGE_ENTRIES entries and
  * WIRE_FORWARD_COMMANDS_MAX request ids; each field is within the range of its table row; each
  * encoding is minimal; nothing follows; each payload matches its entry's digest; a REFUSED status
- * means "not applied"; the generation, trouble or ticket in a CORE_CHANGED is above 0; and a ROSTER
- * has at most PAXOS_MEMBERS_MAX cards, all valid.
+ * means "not applied"; the generation, problem or ticket in a CORE_CHANGED is above 0; and a Config
+ * message has at most PAXOS_MEMBERS_MAX members' info, all valid.
  *
  * A frame with an attachment must have exactly one entry, whose payload is empty. The attachment
  * replaces that payload. The trailer covers it through the entry's digest.
@@ -34,15 +34,15 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "wire/card.h"
 #include "wire/core_fields.h"
+#include "wire/member_info.h"
 
 enum {
     TRAILER_BYTES = 8,
     FRAME_FIELDS = 2, // version, kind
     ENTRY_FIELDS = 5,
     FIXED_ENTRY_BYTES_MAX = 9 + 1 + 9 + 9 + 5,
-    FIXED_FRAME_BYTES_MAX = 2048, // without entries and cards
+    FIXED_FRAME_BYTES_MAX = 2048, // without entries and member info
 };
 
 static_assert(LIMIT_MESSAGE_BYTES + LIMIT_MESSAGE_ENTRIES * FIXED_ENTRY_BYTES_MAX +
@@ -62,21 +62,21 @@ static_assert(WIRE_FORWARD_COMMANDS_MAX * 9 + FIXED_FRAME_BYTES_MAX <= LIMIT_FRA
 #define OWNER struct wire_forward
 
 static const struct field FORWARD[] = {
-    SEAT(from), SEAT(to), PAIR(cluster_id), U64(boot), U64(sequence), BALLOT(ballot),
+    INDEX(from), INDEX(to), PAIR(cluster_id), U64(boot), U64(sequence), BALLOT(ballot),
 };
 
 #undef OWNER
 #define OWNER struct wire_refused
 
 static const struct field REFUSED[] = {
-    SEAT(from), SEAT(to), PAIR(cluster_id), U64(boot), U64(sequence),
+    INDEX(from), INDEX(to), PAIR(cluster_id), U64(boot), U64(sequence),
 };
 
 #undef OWNER
 #define OWNER struct wire_renewed
 
 static const struct field RENEWED[] = {
-    SEAT(from), SEAT(to), PAIR(cluster_id), U64(boot), U64(request_id), U64(revision),
+    INDEX(from), INDEX(to), PAIR(cluster_id), U64(boot), U64(request_id), U64(revision),
     U64(branch),
 };
 
@@ -84,7 +84,7 @@ static const struct field RENEWED[] = {
 #define OWNER struct wire_rank
 
 static const struct field RANK[] = {
-    SEAT(from), SEAT(to), PAIR(origin), U64(group), U64(term), U64(index),
+    INDEX(from), INDEX(to), PAIR(origin), U64(group), U64(term), U64(index),
     U64(current_term), FLAG(is_whole),
 };
 
@@ -92,21 +92,21 @@ static const struct field RANK[] = {
 #define OWNER struct wire_snapshot_ask
 
 static const struct field SNAPSHOT_ASK[] = {
-    SEAT(from), SEAT(to), PAIR(cluster_id), SLOT(slot), SLOT(least), U64(offset),
+    INDEX(from), INDEX(to), PAIR(cluster_id), SLOT(slot), SLOT(least), U64(offset),
 };
 
 #undef OWNER
 #define OWNER struct wire_snapshot_part
 
 static const struct field SNAPSHOT_PART[] = {
-    SEAT(from), SEAT(to), PAIR(cluster_id), SLOT(slot), U64(offset), U64(file_bytes),
+    INDEX(from), INDEX(to), PAIR(cluster_id), SLOT(slot), U64(offset), U64(file_bytes),
 };
 
 #undef OWNER
 #define OWNER struct wire_report
 
 static const struct field REPORT[] = {
-    SEAT(from), SEAT(to), PAIR(cluster_id), SLOT(slot), PAIR(state), U64(bytes_max),
+    INDEX(from), INDEX(to), PAIR(cluster_id), SLOT(slot), PAIR(state), U64(bytes_max),
     FLAG(is_for_disk),
 };
 // clang-format on
@@ -187,13 +187,13 @@ start_core(struct cs_buffer *out, const struct paxos_message *message, size_t mo
     fields_put(out, rest, message);
 }
 
-void wire_pack_roster(struct cs_buffer *out,
-                      const struct paxos_message *message,
-                      struct cs_view cards)
+void wire_pack_config_message(struct cs_buffer *out,
+                              const struct paxos_message *message,
+                              struct cs_view infos)
 {
-    CHECK(message->type == PAXOS_ROSTER);
+    CHECK(message->type == PAXOS_CONFIG);
     start_core(out, message, 1);
-    writer_put_bytes(out, cards);
+    writer_put_bytes(out, infos);
     finish_frame(out);
 }
 
@@ -206,8 +206,8 @@ void wire_pack_core(struct cs_buffer *out,
     cs_slot after = 0;
     bool has_entries = entries_follow(message, &after);
     CHECK(has_entries || message->entry_count == 0);
-    if (message->type == PAXOS_ROSTER) {
-        wire_pack_roster(out, message, view_of_text(""));
+    if (message->type == PAXOS_CONFIG) {
+        wire_pack_config_message(out, message, view_of_text(""));
         return;
     }
     start_core(out, message, (size_t)message->entry_count * ENTRY_FIELDS);
@@ -365,15 +365,15 @@ static enum wire_status verify_payloads(const struct wire_frame *frame)
     return WIRE_OK;
 }
 
-static bool take_cards(struct reader *reader, struct cs_view *out_cards)
+static bool take_infos(struct reader *reader, struct cs_view *out_infos)
 {
-    *out_cards = reader_take_bytes(reader, LIMIT_FRAME_BYTES);
-    struct reader cards = reader_over(*out_cards, true);
-    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && !reader_end(&cards); i++) {
-        struct card card;
-        card_take(&cards, &card);
+    *out_infos = reader_take_bytes(reader, LIMIT_FRAME_BYTES);
+    struct reader infos = reader_over(*out_infos, true);
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && !reader_end(&infos); i++) {
+        struct member_info info;
+        member_info_take(&infos, &info);
     }
-    return reader_end(&cards);
+    return reader_end(&infos);
 }
 
 /* `left` is the number of remaining array elements. */
@@ -388,12 +388,12 @@ unpack_core(struct reader *reader, uint64_t kind, size_t left, struct wire_frame
         return WIRE_MALFORMED;
     }
     bool is_changed = kind == WIRE_CORE_CHANGED;
-    bool has_cards = message->type == PAXOS_ROSTER;
+    bool has_infos = message->type == PAXOS_CONFIG;
     struct fields header = core_fields_of_header();
     struct fields fields = core_fields_of_type(message->type);
     struct fields rest =
         is_changed ? core_fields_of_change(message->type) : (struct fields){0};
-    size_t fixed = 1 + header.count + fields.count + rest.count + (has_cards ? 1 : 0);
+    size_t fixed = 1 + header.count + fields.count + rest.count + (has_infos ? 1 : 0);
     if (left < fixed || (left - fixed) % ENTRY_FIELDS != 0 ||
         (left - fixed) / ENTRY_FIELDS > LIMIT_MESSAGE_ENTRIES) {
         return WIRE_MALFORMED;
@@ -403,7 +403,7 @@ unpack_core(struct reader *reader, uint64_t kind, size_t left, struct wire_frame
     fields_take(reader, fields, message);
     fields_take(reader, rest, message);
     if ((is_changed && !core_fields_has_change(message)) ||
-        (has_cards && !take_cards(reader, &frame->cards))) {
+        (has_infos && !take_infos(reader, &frame->infos))) {
         return WIRE_MALFORMED;
     }
     return reader->has_failed ? WIRE_MALFORMED : take_entries(reader, frame);

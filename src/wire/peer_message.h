@@ -61,8 +61,8 @@ enum wire_kind {
  * than it has seen from (from, boot). A ballot belongs to one run of one node (E7).
  */
 struct wire_forward {
-    uint32_t from; // seat
-    uint32_t to;   // seat
+    uint32_t from; // member index
+    uint32_t to;   // member index
     struct paxos_id cluster_id;
     uint64_t boot;              // of the origin
     uint64_t sequence;          // of this boot's frames, from 1
@@ -153,7 +153,8 @@ struct wire_frame {
     struct paxos_message core; // core.entries points into entries[]
     struct paxos_entry entries[LIMIT_MESSAGE_ENTRIES];
     struct cs_view payloads[LIMIT_MESSAGE_ENTRIES]; // point into the frame's bytes
-    struct cs_view cards; // of a ROSTER, for card_take(): the sender's own comes first
+    // of a Config message, for member_info_take(): the sender's own comes first
+    struct cs_view infos;
     struct wire_forward forward;
     struct wire_refused refused;
     struct wire_renewed renewed;
@@ -175,10 +176,10 @@ void wire_pack_core(struct cs_buffer *out,
 void wire_pack_head(struct cs_buffer *out,
                     const struct paxos_message *message,
                     const struct paxos_entry *entry);
-/* wire_pack_core() would pack it without cards. They come from card_pack(). */
-void wire_pack_roster(struct cs_buffer *out,
-                      const struct paxos_message *message,
-                      struct cs_view cards);
+/* wire_pack_core() would pack it without member info. That comes from member_info_pack(). */
+void wire_pack_config_message(struct cs_buffer *out,
+                              const struct paxos_message *message,
+                              struct cs_view infos);
 void wire_pack_forward(struct cs_buffer *out, const struct wire_forward *forward);
 void wire_pack_refused(struct cs_buffer *out, const struct wire_refused *refused);
 void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed);

@@ -42,7 +42,7 @@ static void assert_is_guest(struct log_fixture *fixture, const char *name, uint6
         fail_msg("%s, cut short at call %llu: %s", name, (unsigned long long)at,
                  recovery->message);
     }
-    if (recovery->core.config.is_guest == 0 || recovery->incarnation.low == OLD) {
+    if (recovery->core.config.is_joining == 0 || recovery->incarnation.low == OLD) {
         fail_msg("%s, cut short at call %llu: it votes as ever", name,
                  (unsigned long long)at);
     }

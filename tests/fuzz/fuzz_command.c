@@ -93,7 +93,7 @@ static void take_batch(struct cs_view bytes)
             CHECK(!reader_end(&reader));
             return;
         }
-        CHECK(origin.seat < PAXOS_MEMBERS_MAX);
+        CHECK(origin.member_index < PAXOS_MEMBERS_MAX);
         check_command(&command, true);
         packed.bytes = 0;
         command_pack(&packed, &command);

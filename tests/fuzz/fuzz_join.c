@@ -11,7 +11,7 @@
 
 #include "node/starting/join.h"
 
-static const struct card OWN = {.name = "n4", .peer = "tcp://10.0.0.4:4000"};
+static const struct member_info OWN = {.name = "n4", .peer = "tcp://10.0.0.4:4000"};
 
 static void check_reason(const struct error *error)
 {
@@ -28,25 +28,25 @@ static void check_storable(const struct address_book *book)
     address_book_pack(&packed, book);
     CHECK(address_book_unpack(view_of_buffer(&packed), &stored));
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct card *card = &book->cards[seat];
-        CHECK(strcmp(stored.cards[seat].name, card->name) == 0);
-        CHECK(strcmp(stored.cards[seat].peer, card->peer) == 0);
-        CHECK(strcmp(stored.cards[seat].http, card->http) == 0);
-        CHECK(strcmp(stored.cards[seat].client, card->client) == 0);
-        CHECK(strcmp(stored.cards[seat].secure, card->secure) == 0);
+        const struct member_info *card = &book->infos[seat];
+        CHECK(strcmp(stored.infos[seat].name, card->name) == 0);
+        CHECK(strcmp(stored.infos[seat].peer, card->peer) == 0);
+        CHECK(strcmp(stored.infos[seat].http, card->http) == 0);
+        CHECK(strcmp(stored.infos[seat].client, card->client) == 0);
+        CHECK(strcmp(stored.infos[seat].secure, card->secure) == 0);
     }
 }
 
 static void check_seat(const struct address_book *listed, const struct address_book *book)
 {
     uint32_t peer_count = 0;
-    CHECK(book->own_seat < PAXOS_MEMBERS_MAX);
-    const char *displaced = listed->cards[book->own_seat].name;
+    CHECK(book->own_index < PAXOS_MEMBERS_MAX);
+    const char *displaced = listed->infos[book->own_index].name;
     CHECK(displaced[0] == '\0' || strcmp(displaced, OWN.name) == 0);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct card *card = &book->cards[seat];
-        bool is_own = seat == book->own_seat;
-        CHECK(strcmp(card->name, is_own ? OWN.name : listed->cards[seat].name) == 0);
+        const struct member_info *card = &book->infos[seat];
+        bool is_own = seat == book->own_index;
+        CHECK(strcmp(card->name, is_own ? OWN.name : listed->infos[seat].name) == 0);
         CHECK((strcmp(card->peer, OWN.peer) == 0) == is_own);
         peer_count += !is_own && card->name[0] != '\0';
     }
@@ -67,12 +67,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         return 0;
     }
     CHECK(bytes > 12 && memcmp(data + strlen("HTTP/1.1 "), "200", 3) == 0);
-    check_storable(&listing.book);
-    listed = listing.book;
-    if (join_take_seat(&OWN, &listing, &error) != FETCH_OK) {
+    check_storable(&listing.address_book);
+    listed = listing.address_book;
+    if (join_take_index(&OWN, &listing, &error) != FETCH_OK) {
         check_reason(&error);
         return 0;
     }
-    check_seat(&listed, &listing.book);
+    check_seat(&listed, &listing.address_book);
     return 0;
 }

@@ -2,7 +2,7 @@
  * members_file: the file `members`, as a start loads it.
  *
  *   - A book that loads packs to the same bytes again, and only zeros follow them.
- *   - Its texts have only the characters that wire/card.h allows.
+ *   - Its texts have only the characters that wire/member_info.h allows.
  *   - Any other file yields an empty book, never a part of one.
  *
  *   input  an even byte: the file as it is
@@ -29,12 +29,12 @@ static void check_text(const char *text, size_t capacity_bytes)
 static void check_texts(const struct address_book *book)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct card *card = &book->cards[seat];
+        const struct member_info *card = &book->infos[seat];
         const char *addresses[] = {card->peer,   card->http,         card->client,
                                    card->secure, book->dialed[seat], book->listed[seat]};
-        check_text(card->name, CARD_NAME_BYTES);
+        check_text(card->name, MEMBER_NAME_BYTES);
         for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
-            check_text(addresses[i], CARD_ADDRESS_BYTES);
+            check_text(addresses[i], MEMBER_ADDRESS_BYTES);
         }
     }
 }
@@ -71,7 +71,7 @@ static void load(struct cs_view content)
     if (store.newest.bytes == 0) {
         check_empty(&book);
     } else {
-        CHECK(book.own_seat < PAXOS_MEMBERS_MAX);
+        CHECK(book.own_index < PAXOS_MEMBERS_MAX);
         check_texts(&book);
         check_same(content, view_of_buffer(&store.newest));
     }

@@ -10,7 +10,7 @@
 #include "fuzz/input.h"
 
 #include "unit/support/wire_samples.h"
-#include "wire/card.h"
+#include "wire/member_info.h"
 #include "wire/peer_message.h"
 
 enum { MODES = 3, EDITS_MAX = 16, EDIT_BYTES_MAX = 16 };
@@ -25,8 +25,8 @@ static void pack_again(struct cs_buffer *out)
 {
     switch (frame.kind) {
     case WIRE_CORE:
-        if (frame.core.type == PAXOS_ROSTER) {
-            wire_pack_roster(out, &frame.core, frame.cards);
+        if (frame.core.type == PAXOS_CONFIG) {
+            wire_pack_config_message(out, &frame.core, frame.infos);
         } else {
             wire_pack_core(out, &frame.core, frame.entries, frame.payloads);
         }
@@ -137,11 +137,12 @@ static void try_core(uint64_t seed, uint32_t type)
     if (is_changed) {
         (void)wire_sample_draw_changes(&seed, &sample.message);
     }
-    if (type == PAXOS_ROSTER) {
+    if (type == PAXOS_CONFIG) {
         struct cs_buffer cards = {0};
-        card_pack(&cards,
-                  &(struct card){.name = "n1", .peer = "tcp://n1:1", .boot = seed});
-        wire_pack_roster(&packed, &sample.message, view_of_buffer(&cards));
+        member_info_pack(
+            &cards,
+            &(struct member_info){.name = "n1", .peer = "tcp://n1:1", .boot = seed});
+        wire_pack_config_message(&packed, &sample.message, view_of_buffer(&cards));
         buffer_fini(&cards);
     } else {
         wire_pack_core(&packed, &sample.message, sample.entries, sample.payloads);

@@ -106,13 +106,13 @@ static void check_end(const struct wal_recovery *recovery,
         .length = core->length,
         .decided = core->decided,
         .chain = fresh->chain,
-        .is_guest = core->config.is_guest != 0,
+        .is_guest = core->config.is_joining != 0,
     };
     // What the superblock knew of is still there, or the node is a guest from now on.
     CHECK(fresh->number > superblock_before.floor_block ||
           recovery->staleness != WAL_STALE_NONE);
     CHECK(recovery->staleness == WAL_STALE_NONE || core->config.started == 0 ||
-          core->config.is_guest != 0);
+          core->config.is_joining != 0);
     CHECK(fresh->length == core->length);
     CHECK(fresh->token == core->token);
     CHECK(same_ballot(fresh->promised, core->promised));
@@ -256,7 +256,7 @@ static void restart(struct files *files, const struct summary *summary, uint64_t
     CHECK(recovery.boot == boot + 1);
     CHECK(!recovery.is_fresh);
     CHECK(recovery.staleness == WAL_STALE_NONE);
-    CHECK((recovery.core.config.is_guest != 0) == summary->is_guest);
+    CHECK((recovery.core.config.is_joining != 0) == summary->is_guest);
     CHECK(recovery.core.length == summary->length);
     CHECK(recovery.core.decided == summary->decided);
     CHECK(recovery.core.token == summary->token);

@@ -102,7 +102,7 @@ static void post(struct small_world *world, uint32_t from, uint32_t number)
 /* Elections and the gate are the walk's. */
 static bool is_oracles(uint32_t type)
 {
-    return type < PAXOS_PREPARE || type == PAXOS_HANDOVER || type == PAXOS_ROSTER;
+    return type < PAXOS_PREPARE || type == PAXOS_HANDOVER || type == PAXOS_CONFIG;
 }
 
 static cs_slot entries_after(const struct paxos_message *message)
@@ -218,8 +218,10 @@ receive(struct small_world *world, uint32_t at, const struct paxos_message *mess
 {
     // There are no clones here: a restarted node has responded at its address by now (G5).
     struct paxos_core *core = world_core(&world->nodes[at]);
-    if (rivals_is_one(core, message->from, message->from_incarnation, message->boot)) {
-        gate_note(core, message->from, (struct paxos_watermark){.boot = message->boot});
+    if (unconfirmed_is_sender(core, message->from, message->from_incarnation,
+                              message->boot)) {
+        startup_check_note(core, message->from,
+                           (struct paxos_watermark){.boot = message->boot});
     }
     step(world, at,
          (struct paxos_event){.type = PAXOS_EVENT_MESSAGE, .message = message});
@@ -273,7 +275,7 @@ static void start_node(struct small_world *world, uint32_t at)
     node->read_done = 0;
     node->decided = 0;
     memset(node->read_floor, 0, sizeof node->read_floor);
-    struct paxos_settings settings = {.seat = at,
+    struct paxos_settings settings = {.member_index = at,
                                       .member_count = NODES,
                                       .incarnation = node->incarnation,
                                       .fresh_cluster_id = {.high = 99, .low = 1},
@@ -300,7 +302,7 @@ static void start_node(struct small_world *world, uint32_t at)
     memset(node->memory, 0, sizeof node->memory);
     CHECK(paxos_init(node->memory, &settings, &recovered) == world_core(node));
     step(world, at, (struct paxos_event){.type = PAXOS_EVENT_TICK});
-    if (view_of(node).role == PAXOS_GATED) {
+    if (view_of(node).role == PAXOS_RECOVERING) {
         open_gate(world, at);
     }
 }
@@ -407,7 +409,7 @@ static void propose(struct small_world *world, uint32_t at)
                               .entry = {.payload_bytes = PAYLOAD_BYTES,
                                         .type = PAXOS_ENTRY_BATCH,
                                         .digest = {.high = 1, .low = world->proposed}},
-                              .waiting_seats = waiting});
+                              .waiting_members = waiting});
 }
 
 static uint64_t write_record(struct small_world *world, uint32_t at)

@@ -126,10 +126,10 @@ static bool is_happy_candidate(const struct monitor *monitor)
 {
     const struct model_election *election = &monitor->election;
     bool is_leading = role_at_end(monitor) == PAXOS_LEADER;
-    uint32_t support = 1u << monitor->settings.seat;
+    uint32_t support = 1u << monitor->settings.member_index;
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         const struct paxos_heartbeat_reply *reply = &election->replies[i];
-        bool supports = (election->heard >> i & 1) != 0 && reply->gated == 0 &&
+        bool supports = (election->heard >> i & 1) != 0 && reply->recovering == 0 &&
                         ballot_order(reply->leader, election->my_ballot) <= 0 &&
                         ballot_order(reply->promised, election->my_ballot) <= 0;
         support |= (uint32_t)supports << i;
@@ -173,19 +173,19 @@ static bool is_candidate(const struct monitor *monitor, struct paxos_ballot lead
 static void judge_wish(struct monitor *monitor, struct paxos_ballot leader)
 {
     const struct model_election *election = &monitor->election;
-    uint32_t heard = 1u << monitor->settings.seat;
+    uint32_t heard = 1u << monitor->settings.member_index;
     uint32_t voters = monitor->step->view->voters;
     uint32_t happy = 0;
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         if ((election->heard >> i & 1) != 0) {
-            heard |= (uint32_t)(election->replies[i].gated == 0) << i;
+            heard |= (uint32_t)(election->replies[i].recovering == 0) << i;
             happy += election->replies[i].happy != 0;
         }
     }
     EXPECT(monitor, RULE_E4, happy == 0, "takes over although %u voters are happy",
            happy);
     EXPECT(monitor, RULE_E4,
-           is_quorum(voters, heard) && has_seat(voters, monitor->settings.seat),
+           is_quorum(voters, heard) && has_seat(voters, monitor->settings.member_index),
            "takes over and hears the seats %x, the voters are %x", heard, voters);
     // The round that ends now is one of the two. A preparer may also have stalled (E2).
     bool is_happy = is_candidate(monitor, leader) ? monitor->view.role == PAXOS_LEADER &&
@@ -222,9 +222,9 @@ judge_ballot(struct monitor *monitor, struct paxos_ballot leader, bool is_round)
            most.round + 1);
     EXPECT(monitor, RULE_E4,
            drawn.epoch == monitor->config.epoch &&
-               drawn.node == monitor->config.node[monitor->settings.seat],
+               drawn.node == monitor->config.node[monitor->settings.member_index],
            "draws ballot %s, it is node %u in epoch %u", spec_ballot(drawn),
-           monitor->config.node[monitor->settings.seat], monitor->config.epoch);
+           monitor->config.node[monitor->settings.member_index], monitor->config.epoch);
 }
 
 static void take_over(struct monitor *monitor, struct paxos_ballot leader, bool is_round)
@@ -233,14 +233,14 @@ static void take_over(struct monitor *monitor, struct paxos_ballot leader, bool 
     const struct paxos_view *after = monitor->step->view;
     const struct paxos_message *message = monitor->message;
     bool is_handed = message != NULL && message->type == PAXOS_HANDOVER &&
-                     message->handover.target == monitor->settings.seat &&
+                     message->handover.target == monitor->settings.member_index &&
                      ballot_equal(message->ballot, monitor->view.promised);
     bool is_changing = spec_roster_may_change(monitor);
     EXPECT(monitor, RULE_E4, is_round || is_handed || is_changing,
            "takes over at no round's end and without a Handover");
     EXPECT(monitor, RULE_P5, monitor->view.lost_first == 0,
            "takes over with slots of unknown identity");
-    EXPECT(monitor, RULE_M1, monitor->config.is_guest == 0, "a guest takes over");
+    EXPECT(monitor, RULE_M1, monitor->config.is_joining == 0, "a guest takes over");
     EXPECT(monitor, RULE_S6, monitor->snapshots.pull.slot == 0,
            "takes over while it needs a snapshot of slot %llu",
            ull(monitor->snapshots.pull.slot));
@@ -367,7 +367,7 @@ static void judge_skipped(struct monitor *monitor)
     election->asked_all_ms = skipped == 0 ? now_ms : election->asked_all_ms;
     uint64_t age_ms = now_ms - election->asked_all_ms;
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
-        bool may_skip = after->happy && i != after->leader_seat &&
+        bool may_skip = after->happy && i != after->leader_index &&
                         has_seat(election->heard, i) && election->replies[i].happy != 0 &&
                         age_ms < monitor->settings.stall_ms / 2;
         EXPECT(monitor, RULE_E12, may_skip || !has_seat(skipped, i),

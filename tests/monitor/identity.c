@@ -58,7 +58,7 @@ static bool screen_rival(struct monitor *monitor, const struct paxos_message *me
         return true;
     }
     if (message->type == PAXOS_HELLO_REPLY && reply->author == message->from &&
-        reply->about == monitor->settings.seat &&
+        reply->about == monitor->settings.member_index &&
         reply->about_nonce == monitor->settings.nonce) {
         see(monitor, message->from, &(struct paxos_watermark){.boot = message->boot});
         return true;
@@ -78,7 +78,7 @@ static bool tells_of_twin(const struct monitor *monitor)
 {
     const struct paxos_effects *effects = monitor->step->effects;
     return effects->now_count > 0 && effects->messages_now[0].type == PAXOS_HELLO_REPLY &&
-           effects->messages_now[0].hello_reply.twin_nonce != 0;
+           effects->messages_now[0].hello_reply.clone_nonce != 0;
 }
 
 /* A Hello that a stranger relays may be dropped. */
@@ -125,12 +125,13 @@ static bool receive_hello(struct monitor *monitor, const struct paxos_message *m
 static bool answers_us(const struct monitor *monitor, const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    return reply->about == monitor->settings.seat &&
-           reply->author != monitor->settings.seat &&
+    return reply->about == monitor->settings.member_index &&
+           reply->author != monitor->settings.member_index &&
            !id_is_none(monitor->config.cluster_id) &&
            id_equal(reply->author_cluster_id, monitor->config.cluster_id) &&
            id_equal(reply->known_incarnation, monitor->settings.incarnation) &&
-           is_of_seat(monitor, monitor->settings.seat, monitor->settings.incarnation) &&
+           is_of_seat(monitor, monitor->settings.member_index,
+                      monitor->settings.incarnation) &&
            reply->about_boot == monitor->settings.boot;
 }
 
@@ -138,8 +139,8 @@ static bool answers_us(const struct monitor *monitor, const struct paxos_message
 static bool meets_us(const struct monitor *monitor, const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    return reply->about == monitor->settings.seat &&
-           reply->author != monitor->settings.seat &&
+    return reply->about == monitor->settings.member_index &&
+           reply->author != monitor->settings.member_index &&
            id_is_none(monitor->config.cluster_id) &&
            reply->about_boot == monitor->settings.boot &&
            reply->about_nonce == monitor->settings.nonce;
@@ -203,7 +204,7 @@ static bool is_same_config(const struct paxos_config *left,
 static bool receive_forming(struct monitor *monitor, const struct paxos_message *message)
 {
     const struct paxos_form *form = &message->form;
-    if (message->type == PAXOS_FORM_REPLY && monitor->settings.seat == 0 &&
+    if (message->type == PAXOS_FORM_REPLY && monitor->settings.member_index == 0 &&
         form->nonce == monitor->settings.nonce && message->from < PAXOS_MEMBERS_MAX &&
         is_same_config(&form->config, &monitor->config) &&
         id_equal(message->from_incarnation, monitor->config.incarnation[message->from])) {
@@ -215,7 +216,7 @@ static bool receive_forming(struct monitor *monitor, const struct paxos_message 
 static void judge_first_config(struct monitor *monitor, const struct paxos_config *config)
 {
     const struct paxos_event *event = monitor->step->event;
-    uint32_t seat = monitor->settings.seat;
+    uint32_t seat = monitor->settings.member_index;
     bool is_adopted = event->type == PAXOS_EVENT_MESSAGE &&
                       event->message->type == PAXOS_FORM && event->message->from == 0 &&
                       is_same_config(config, &event->message->form.config);
@@ -241,9 +242,9 @@ static void judge_start(struct monitor *monitor)
         event->message->form.config.started != 0 &&
         // Members of other seats may have been replaced since (Z6).
         id_equal(event->message->form.config.cluster_id, monitor->config.cluster_id) &&
-        id_equal(event->message->form.config.incarnation[monitor->settings.seat],
+        id_equal(event->message->form.config.incarnation[monitor->settings.member_index],
                  monitor->settings.incarnation);
-    if (monitor->settings.seat == 0) {
+    if (monitor->settings.member_index == 0) {
         uint32_t formed = mask_count(monitor->identity.formed_seats & ~1u);
         EXPECT(monitor, RULE_C8, is_told || (disk->is_formed && formed == others),
                "START although only %u of %u others have said that they wrote the Config",
@@ -262,13 +263,13 @@ static void judge_config(struct monitor *monitor)
     }
     uint32_t kind = monitor->step->effects->persist.kind;
     bool is_first = id_is_none(before->cluster_id);
-    if (before->started != 0 || (is_first && after->is_guest != 0)) {
+    if (before->started != 0 || (is_first && after->is_joining != 0)) {
         spec_roster_judge_config(monitor);
         return;
     }
-    if (after->is_guest != before->is_guest) {
+    if (after->is_joining != before->is_joining) {
         EXPECT(monitor, RULE_M4, kind == PAXOS_PERSIST_SYNC,
-               "becomes guest %u with a record of kind %u", after->is_guest, kind);
+               "becomes guest %u with a record of kind %u", after->is_joining, kind);
         return;
     }
     EXPECT(monitor, RULE_C8, kind == PAXOS_PERSIST_CONFIG,
@@ -304,11 +305,11 @@ static bool is_of_member(const struct monitor *monitor,
 
 bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *message)
 {
-    if (message->type == PAXOS_ROSTER) {
+    if (message->type == PAXOS_CONFIG) {
         return message->from < PAXOS_MEMBERS_MAX && // of anybody but a rival (Z5)
-               (message->roster.is_reply != 0 || screen_rival(monitor, message));
+               (message->config_message.is_reply != 0 || screen_rival(monitor, message));
     }
-    if (message->to != monitor->settings.seat || message->from == message->to) {
+    if (message->to != monitor->settings.member_index || message->from == message->to) {
         return false; // for a node that once had this address
     }
     if (!screen_rival(monitor, message)) {
@@ -398,7 +399,8 @@ static void judge_gate(struct monitor *monitor)
     EXPECT(monitor, RULE_C8, after->role == PAXOS_FORMING || monitor->disk.is_started,
            "no longer forming without a durable START");
     if (!spec_identity_votes(before) && spec_identity_votes(after)) {
-        uint32_t answers = monitor->identity.hello_authors | 1u << monitor->settings.seat;
+        uint32_t answers =
+            monitor->identity.hello_authors | 1u << monitor->settings.member_index;
         EXPECT(monitor, RULE_G2, is_quorum(after->voters, answers),
                "the gate opens after answers of the seats %x, the voters are %x", answers,
                after->voters);
@@ -418,13 +420,13 @@ static void judge_halt(struct monitor *monitor)
     if (is_reply && meets_us(monitor, event->message)) {
         bool is_rolled_back = shows_amnesia(monitor, event->message);
         EXPECT(monitor, RULE_G2,
-               halt == PAXOS_HALT_WIPED || halt == PAXOS_HALT_TWIN ||
+               halt == PAXOS_HALT_WIPED || halt == PAXOS_HALT_CLONE ||
                    (halt == PAXOS_HALT_AMNESIA) == is_rolled_back,
                "without a Config it may go on only if nobody remembers more of it");
         EXPECT(monitor, RULE_G4,
                halt == PAXOS_HALT_WIPED || halt == PAXOS_HALT_AMNESIA ||
-                   (halt == PAXOS_HALT_TWIN) ==
-                       (event->message->hello_reply.twin_nonce != 0),
+                   (halt == PAXOS_HALT_CLONE) ==
+                       (event->message->hello_reply.clone_nonce != 0),
                "without a Config it may go on only if nobody hears a twin of it");
     } else if (is_reply && answers_us(monitor, event->message)) {
         const struct paxos_hello_reply *reply = &event->message->hello_reply;
@@ -435,15 +437,15 @@ static void judge_halt(struct monitor *monitor)
                           reply->seen.boot == monitor->settings.boot;
         EXPECT(monitor, RULE_G2,
                halt == PAXOS_HALT_AMNESIA || !is_rolled_back || !is_ours ||
-                   reply->twin_nonce != 0,
+                   reply->clone_nonce != 0,
                "goes on although a peer remembers a later state of it");
         EXPECT(monitor, RULE_G2, halt != PAXOS_HALT_AMNESIA || is_rolled_back,
                "halts for amnesia that nobody showed");
         EXPECT(monitor, RULE_G4,
-               (halt == PAXOS_HALT_TWIN) ==
-                   (is_ours && reply->twin_nonce != 0 && must_yield),
+               (halt == PAXOS_HALT_CLONE) ==
+                   (is_ours && reply->clone_nonce != 0 && must_yield),
                "goes on although a peer hears a twin, or yields its place to one (G6)");
-    } else if (monitor->message == NULL || monitor->message->type != PAXOS_ROSTER) {
+    } else if (monitor->message == NULL || monitor->message->type != PAXOS_CONFIG) {
         EXPECT(monitor, RULE_G2, halt != PAXOS_HALT_AMNESIA,
                "halts for amnesia that nobody showed");
     }

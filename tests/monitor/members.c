@@ -25,20 +25,20 @@ static bool is_unnamed(const struct monitor *monitor,
                        const struct paxos_config *own,
                        const struct paxos_config *contact)
 {
-    return own->is_guest != 0 &&
-           !is_listed(contact, monitor->settings.seat, monitor->settings.incarnation);
+    return own->is_joining != 0 && !is_listed(contact, monitor->settings.member_index,
+                                              monitor->settings.incarnation);
 }
 
 static bool was_unnamed(const struct monitor *monitor)
 {
     return is_unnamed(monitor, &monitor->config,
-                      spec_contact_before(monitor, monitor->settings.seat));
+                      spec_contact_before(monitor, monitor->settings.member_index));
 }
 
 static bool stays_unnamed(const struct monitor *monitor)
 {
     return is_unnamed(monitor, monitor->step->config,
-                      spec_contact_after(monitor, monitor->settings.seat));
+                      spec_contact_after(monitor, monitor->settings.member_index));
 }
 
 /*
@@ -86,7 +86,7 @@ void spec_members_judge(struct monitor *monitor)
 {
     const struct paxos_config *after = monitor->step->config;
     EXPECT(monitor, RULE_M1,
-           after->is_guest == 0 || monitor->step->view->role <= PAXOS_FOLLOWER,
+           after->is_joining == 0 || monitor->step->view->role <= PAXOS_FOLLOWER,
            "is %s and a guest", paxos_role_name(monitor->step->view->role));
     forget_replaced(monitor);
 }
@@ -105,7 +105,7 @@ void spec_members_judge_sent(struct monitor *monitor, const struct sent *sent)
                is_same(&members->config, &monitor->config),
            "MEMBERS tells of another Config than its own");
     EXPECT(monitor, RULE_M1,
-           (members->config.is_guest != 0) == stays_unnamed(monitor) ||
-               (members->config.is_guest != 0) == was_unnamed(monitor),
-           "MEMBERS says guest %u", members->config.is_guest);
+           (members->config.is_joining != 0) == stays_unnamed(monitor) ||
+               (members->config.is_joining != 0) == was_unnamed(monitor),
+           "MEMBERS says guest %u", members->config.is_joining);
 }

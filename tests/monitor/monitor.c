@@ -68,7 +68,7 @@ void monitor_begin(struct monitor *monitor,
            spec_ballot(view->promised), spec_ballot(view->accepted),
            spec_ballot(recovered->promised), spec_ballot(recovered->accepted));
     EXPECT(monitor, RULE_E7,
-           view->role <= PAXOS_GATED || view->voters == 1u << settings->seat,
+           view->role <= PAXOS_RECOVERING || view->voters == 1u << settings->member_index,
            "begins as %s", paxos_role_name(view->role));
     EXPECT(monitor, RULE_I11, view->decided <= monitor->log.length,
            "begins with decided %llu, known are %llu slots", ull(view->decided),
@@ -277,7 +277,7 @@ void monitor_fail(struct monitor *monitor,
     *finding = (struct monitor_finding){
         .is_found = true,
         .rule = rule,
-        .seat = monitor->settings.seat,
+        .seat = monitor->settings.member_index,
         .boot = monitor->settings.boot,
         .step = monitor->step_number,
     };

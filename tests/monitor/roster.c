@@ -52,7 +52,8 @@ static const struct paxos_message *received(const struct monitor *monitor, uint3
 /* Z4: a quorum has acknowledged the ballot under which the node led before this step. */
 static bool is_settled(const struct monitor *monitor)
 {
-    uint32_t acknowledged = monitor->leading.acknowledged | 1u << monitor->settings.seat;
+    uint32_t acknowledged =
+        monitor->leading.acknowledged | 1u << monitor->settings.member_index;
     return monitor->view.role == PAXOS_LEADER &&
            ballot_equal(monitor->disk.accepted, monitor->view.accepted) &&
            is_quorum(voters_of(&monitor->config), acknowledged);
@@ -75,7 +76,7 @@ static bool has_quorum_of(const struct monitor *monitor,
                           uint32_t count)
 {
     const struct model_candidacy *candidacy = &monitor->candidacy;
-    uint32_t own = monitor->settings.seat;
+    uint32_t own = monitor->settings.member_index;
     uint32_t promised = 1u << own;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t seat = candidacy->order[i];
@@ -138,9 +139,9 @@ bool spec_roster_goes_alone(const struct monitor *monitor)
 static void judge_alone(struct monitor *monitor)
 {
     const struct paxos_config *after = monitor->step->config;
-    uint32_t own = monitor->settings.seat;
+    uint32_t own = monitor->settings.member_index;
     EXPECT(monitor, RULE_Z8,
-           monitor->config.is_guest != 0 && voters_of(&monitor->config) == 1u << own &&
+           monitor->config.is_joining != 0 && voters_of(&monitor->config) == 1u << own &&
                monitor->roster.highest.round == 0 &&
                monitor->step->event->now_ms >= monitor->settings.now_ms + LISTENS_MS,
            "goes on alone, but was not the only voter, has not listened, or was called");
@@ -155,14 +156,14 @@ static void judge_alone(struct monitor *monitor)
 static void judge_arrival(struct monitor *monitor)
 {
     const struct paxos_config *after = monitor->step->config;
-    const struct paxos_message *message = received(monitor, PAXOS_ROSTER);
+    const struct paxos_message *message = received(monitor, PAXOS_CONFIG);
     bool is_admitted =
-        message != NULL && message->roster.is_settled != 0 &&
-        is_same(after, &message->roster.config) &&
-        is_listed(after, monitor->settings.seat, monitor->settings.incarnation) &&
+        message != NULL && message->config_message.is_settled != 0 &&
+        is_same(after, &message->config_message.config) &&
+        is_listed(after, monitor->settings.member_index, monitor->settings.incarnation) &&
         monitor->step->effects->persist.kind == PAXOS_PERSIST_CONFIG;
     EXPECT(monitor, RULE_Z7,
-           after->is_guest != 0 && (id_is_none(after->cluster_id) || is_admitted),
+           after->is_joining != 0 && (id_is_none(after->cluster_id) || is_admitted),
            "an empty directory takes a Config that is not settled, or does not admit it");
 }
 
@@ -178,8 +179,8 @@ void spec_roster_judge_config(struct monitor *monitor)
         EXPECT(monitor, RULE_Z1, kind == PAXOS_PERSIST_SYNC,
                "Config changes with a record of kind %u", kind);
         EXPECT(monitor, RULE_Z1,
-               after->is_guest == 0 && is_listed(after, monitor->settings.seat,
-                                                 monitor->settings.incarnation),
+               after->is_joining == 0 && is_listed(after, monitor->settings.member_index,
+                                                   monitor->settings.incarnation),
                "accepts a Config and is no member of it");
     }
 }
@@ -217,7 +218,7 @@ static bool may_keep_latest(const struct monitor *monitor)
 static void judge_latest(struct monitor *monitor)
 {
     const struct monitor_step *step = monitor->step;
-    const struct paxos_message *roster = received(monitor, PAXOS_ROSTER);
+    const struct paxos_message *roster = received(monitor, PAXOS_CONFIG);
     const struct paxos_message *promise = received(monitor, PAXOS_PROMISE);
     struct model_roster *model = &monitor->roster;
     bool is_heard = false;
@@ -225,9 +226,9 @@ static void judge_latest(struct monitor *monitor)
         struct paxos_ballot ballot =
             roster != NULL ? roster->ballot : promise->promise.accepted;
         const struct paxos_config *config =
-            roster != NULL ? &roster->roster.config : &promise->promise.config;
+            roster != NULL ? &roster->config_message.config : &promise->promise.config;
         is_heard = is_same(config, step->latest) && ballot.round != 0 &&
-                   (step->config->is_guest != 0 ||
+                   (step->config->is_joining != 0 ||
                     ballot_order(ballot, monitor->view.accepted) > 0);
         model->highest =
             is_heard ? ballot_larger(model->highest, ballot) : model->highest;
@@ -251,14 +252,15 @@ static void judge_latest(struct monitor *monitor)
 /* Z7: only a settled Config that lacks it ends a node; for a member, one of a later ballot. */
 static void judge_leaving(struct monitor *monitor)
 {
-    const struct paxos_message *message = received(monitor, PAXOS_ROSTER);
+    const struct paxos_message *message = received(monitor, PAXOS_CONFIG);
     uint32_t halt = monitor->step->effects->halt;
-    bool is_proved = message != NULL && message->roster.is_settled != 0 &&
-                     !is_listed(&message->roster.config, monitor->settings.seat,
-                                monitor->settings.incarnation) &&
-                     (monitor->step->config->is_guest != 0 ||
-                      ballot_order(message->ballot, monitor->view.accepted) > 0);
-    bool leaves = halt == PAXOS_HALT_REMOVED || halt == PAXOS_HALT_RESEATED ||
+    bool is_proved =
+        message != NULL && message->config_message.is_settled != 0 &&
+        !is_listed(&message->config_message.config, monitor->settings.member_index,
+                   monitor->settings.incarnation) &&
+        (monitor->step->config->is_joining != 0 ||
+         ballot_order(message->ballot, monitor->view.accepted) > 0);
+    bool leaves = halt == PAXOS_HALT_REMOVED || halt == PAXOS_HALT_NEW_INDEX ||
                   halt == PAXOS_HALT_REPLACED;
     EXPECT(monitor, RULE_Z7, !leaves || is_proved,
            "halts (%s) without a later, settled Config that lacks it",
@@ -287,24 +289,24 @@ static void judge_roster(struct monitor *monitor, const struct sent *sent)
     const struct paxos_message *message = sent->message;
     const struct monitor_step *step = monitor->step;
     if (message->ballot.round == 0) {
-        EXPECT(monitor, RULE_Z7, message->roster.is_settled == 0,
+        EXPECT(monitor, RULE_Z7, message->config_message.is_settled == 0,
                "ROSTER says settled, without a ballot");
         return;
     }
     // The tick after the event may have ended phase 1.
     bool is_old = ballot_equal(message->ballot, monitor->view.accepted) &&
-                  is_same(&message->roster.config, &monitor->config);
+                  is_same(&message->config_message.config, &monitor->config);
     bool is_new = ballot_equal(message->ballot, step->view->accepted) &&
-                  is_same(&message->roster.config, step->config);
+                  is_same(&message->config_message.config, step->config);
     EXPECT(monitor, RULE_Z1,
-           (is_old || is_new) && step->config->is_guest == 0 &&
+           (is_old || is_new) && step->config->is_joining == 0 &&
                ballot_equal(message->ballot, monitor->disk.accepted),
            "ROSTER(%s) is not of the ballot and Config that a member has on disk",
            spec_ballot(message->ballot));
     bool leads = monitor->view.role == PAXOS_LEADER &&
                  ballot_equal(message->ballot, monitor->view.accepted);
     EXPECT(monitor, RULE_Z7,
-           message->roster.is_settled == 0 || !leads || is_settled(monitor),
+           message->config_message.is_settled == 0 || !leads || is_settled(monitor),
            "ROSTER says that %s is settled, with acknowledgements of the seats %x",
            spec_ballot(message->ballot), monitor->leading.acknowledged);
 }
@@ -334,7 +336,7 @@ void spec_roster_judge_sent(struct monitor *monitor, const struct sent *sent)
                "AcceptSync to n%u, which has no vote, before the ballot is settled",
                message->to);
     }
-    if (message->type == PAXOS_ROSTER) {
+    if (message->type == PAXOS_CONFIG) {
         judge_roster(monitor, sent);
     }
 }

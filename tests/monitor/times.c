@@ -33,8 +33,8 @@ void spec_times_note(struct monitor *monitor)
 {
     struct model_time *time = &monitor->leading.time;
     uint64_t now_ms = monitor->step->event->now_ms;
-    bool is_alone =
-        monitor->view.voters == 1u << monitor->settings.seat; // it needs no answer
+    bool is_alone = monitor->view.voters ==
+                    1u << monitor->settings.member_index; // it needs no answer
     bool is_limited = monitor->step->event->time_limit_ms != 0;
     time->served_ms =
         is_limited ? 0 : time->served_ms; // it may stand until the next step

@@ -45,7 +45,7 @@ void print_trace(struct world *world, int at, const struct paxos_trace *trace)
     switch ((enum paxos_trace_kind)trace->kind) {
     case PAXOS_TRACE_FORMED:
     case PAXOS_TRACE_STARTED:
-    case PAXOS_TRACE_GATE_OPEN:
+    case PAXOS_TRACE_CHECK_PASSED:
     case PAXOS_TRACE_ALONE:
         break;
     case PAXOS_TRACE_TAKE_OVER:
@@ -129,7 +129,7 @@ static void print_process(struct world *world, const struct process *process)
     print_ballot(world, view->accepted);
     print(world, " length %llu durable %llu decided %llu leader %s\n",
           (unsigned long long)view->length, (unsigned long long)view->durable,
-          (unsigned long long)view->decided, leader_name(world, view->leader_seat));
+          (unsigned long long)view->decided, leader_name(world, view->leader_index));
 }
 
 void print_show(struct world *world)
@@ -150,7 +150,7 @@ void print_members(struct world *world)
         }
         const struct paxos_config *config = paxos_config_of(process->core);
         print(world, "%s %s generation %u:", process->name,
-              config->is_guest != 0 ? "is a guest in" : "has", config->generation);
+              config->is_joining != 0 ? "is a guest in" : "has", config->generation);
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
             if ((paxos_config_members(config) >> seat & 1u) != 0) {
                 print(world, " n%u%s", seat + 1,

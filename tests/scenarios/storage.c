@@ -28,7 +28,7 @@ void storage_disown(struct storage *storage, uint32_t seat, uint64_t life)
 {
     // The node number of a member that is named comes from the lower half.
     storage->incarnation = make_id(1 + life, 16 * life + seat);
-    storage->config.is_guest = 1;
+    storage->config.is_joining = 1;
 }
 
 void storage_form(struct storage *storage, uint32_t members)

@@ -48,7 +48,7 @@ bool atlas_explains_halt(const struct world *world,
     // What is lost may be lost everywhere; before START a Config may be (C8). Nothing else.
     return world->atlas.went_beyond &&
            (halt == PAXOS_HALT_LOST ? !atlas_bears(world, atlas_whole_mask(world))
-                                    : !world->was_formed && halt != PAXOS_HALT_TWIN);
+                                    : !world->was_formed && halt != PAXOS_HALT_CLONE);
 }
 
 /*
@@ -156,11 +156,11 @@ bool atlas_has_forgotten(const struct node *node)
 {
     // Until it hears that it was replaced it may vote: for ballots that do not know of it.
     const struct paxos_config *own = &node->shadow.durable.config;
-    bool is_admitted = own->is_guest == 0 && own->started != 0 &&
+    bool is_admitted = own->is_joining == 0 && own->started != 0 &&
                        !atlas_same_id(node->incarnation, node->lost_incarnation) &&
                        configs_seats_of(own, node->incarnation) != 0;
     return node->loss == LOSS_REPLACED
-               ? own->is_guest != 0
+               ? own->is_joining != 0
                : node->loss != LOSS_NONE && node->loss != LOSS_REFUSED &&
                      !(is_admitted && own->generation > 0);
 }
@@ -238,7 +238,7 @@ static bool has_vote_for_good(const struct judge *judge, const struct node *node
 static void judge_return(struct world *world, struct node *node)
 {
     const struct paxos_config *own = &node->shadow.durable.config;
-    bool is_member = own->started != 0 && own->is_guest == 0 &&
+    bool is_member = own->started != 0 && own->is_joining == 0 &&
                      configs_gives_vote(own, node->incarnation);
     bool is_new = !atlas_same_id(node->incarnation, node->lost_incarnation);
     // Once members can change, its vote must be settled. A replacement may be overtaken (Z4).

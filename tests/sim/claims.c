@@ -302,7 +302,7 @@ static void judge_round_ack(struct world *world,
                             const struct paxos_message *message)
 {
     // Lost in a crash, its membership leaves nothing undone that the round rests on.
-    if (node->shadow.memory.config.is_guest != 0) {
+    if (node->shadow.memory.config.is_joining != 0) {
         fail(world, node, "I19", message, "a guest confirms reads");
     }
     if (compare(message->ballot, node->shadow.durable.promised) > 0) {
@@ -396,7 +396,7 @@ judge_core(struct world *world, struct node *node, const struct paxos_message *m
         judge_members(world, node, message);
         return;
     case PAXOS_HELLO_REPLY: // tests/monitor, and those that follow
-    case PAXOS_ROSTER:
+    case PAXOS_CONFIG:
     case PAXOS_CHANGE:
     case PAXOS_CHANGE_REPLY:
     case PAXOS_HEARTBEAT:
@@ -442,15 +442,16 @@ static void trace_core(const struct world *world,
                      report_ballot(message->promise.accepted),
                      (unsigned long long)message->promise.length,
                      (unsigned long long)message->promise.decided);
-    } else if (message->type == PAXOS_ROSTER) {
+    } else if (message->type == PAXOS_CONFIG) {
         report_event(world, node, "     %s settled=%u",
-                     report_config(&message->roster.config), message->roster.is_settled);
+                     report_config(&message->config_message.config),
+                     message->config_message.is_settled);
     } else if (message->type == PAXOS_HEARTBEAT_REPLY) {
         const struct paxos_heartbeat_reply *reply = &message->heartbeat_reply;
         report_event(world, node,
                      "     my=%s leader=%s promised=%s happy=%u gated=%u decided=%llu",
                      report_ballot(reply->my_ballot), report_ballot(reply->leader),
-                     report_ballot(reply->promised), reply->happy, reply->gated,
+                     report_ballot(reply->promised), reply->happy, reply->recovering,
                      (unsigned long long)reply->decided);
     }
 }

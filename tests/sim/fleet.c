@@ -55,7 +55,7 @@ bool fleet_bears(struct fleet *fleet, const struct machine *without)
 static bool knows(const struct machine *caller, const struct machine *called)
 {
     return caller->routes[called->seat] == called->address && caller->book.bytes == 0 &&
-           replica_card(caller->replica, called->seat)->boot != 0;
+           replica_member_info(caller->replica, called->seat)->boot != 0;
 }
 
 bool fleet_knows_addresses(struct fleet *fleet)

@@ -61,7 +61,7 @@ static bool reaches_member(struct fleet *fleet, const struct machine *machine)
 /* True if the machine's settings have an old address of the peer: they need an edit (Z9). */
 static bool lists_old_address(const struct machine *machine, const struct machine *peer)
 {
-    const struct address_book *book = replica_book(machine->replica);
+    const struct address_book *book = replica_address_book(machine->replica);
     return machine->routes[peer->seat] != peer->address &&
            book->listed[peer->seat][0] != '\0' &&
            strcmp(book->listed[peer->seat], book->dialed[peer->seat]) == 0;
@@ -72,10 +72,10 @@ static bool lists_old_founder(const struct machine *leader,
                               const struct machine *machine,
                               uint32_t seat)
 {
-    const struct address_book *book = replica_book(leader->replica);
-    const struct address_book *own = replica_book(machine->replica);
-    return leader->routes[seat] != machine->address && book->cards[seat].boot == 0 &&
-           book->listed[seat][0] != '\0' && !own->cards[own->own_seat].has_joined;
+    const struct address_book *book = replica_address_book(leader->replica);
+    const struct address_book *own = replica_address_book(machine->replica);
+    return leader->routes[seat] != machine->address && book->infos[seat].boot == 0 &&
+           book->listed[seat][0] != '\0' && !own->infos[own->own_index].has_joined;
 }
 
 /* What a running machine that is no member has yet to do; or NULL. */
@@ -84,7 +84,7 @@ static const char *find_lack_outside(struct fleet *fleet,
                                      const struct machine *leader)
 {
     const struct paxos_config *config = paxos_latest_of(replica_core(leader->replica));
-    uint32_t seat = paxos_config_find(config, card_name_digest(machine->name));
+    uint32_t seat = paxos_config_find(config, member_name_digest(machine->name));
     for (uint32_t i = 0; i < config->member_count && config->generation == 0; i++) {
         seat = strcmp(machine->name, report_name(i)) == 0 ? i : seat;
     }
@@ -125,7 +125,7 @@ static const char *find_lack(struct fleet *fleet,
     }
     const struct paxos_view *view = replica_view(machine->replica);
     if (paxos_ballot_compare(view->accepted, fleet->world->judge.settled_ballot) != 0 ||
-        view->leader_seat != leader->seat) {
+        view->leader_index != leader->seat) {
         return "does not follow the leader";
     }
     uint32_t intact = fleet_intact(fleet, config);
@@ -148,9 +148,9 @@ static void edit_learners(struct fleet *fleet)
                 !lists_old_address(learner, peer)) {
                 continue;
             }
-            const struct address_book *book = replica_book(learner->replica);
-            if (!book->cards[to].has_joined &&
-                strcmp(book->cards[to].peer, book->dialed[to]) != 0) {
+            const struct address_book *book = replica_address_book(learner->replica);
+            if (!book->infos[to].has_joined &&
+                strcmp(book->infos[to].peer, book->dialed[to]) != 0) {
                 machine_crash(learner, 100 * MS);
                 wiring_edit_settings(learner, peer);
             }
@@ -264,8 +264,8 @@ static uint32_t ask(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t 
     const struct paxos_config *config = settled_of(fleet);
     struct machine *via = draw_member(fleet, ~avoided);
     via = via != NULL ? via : draw_member(fleet, UINT32_MAX);
-    uint64_t name =
-        config->generation > 0 ? config->name[seat] : card_name_digest(report_name(seat));
+    uint64_t name = config->generation > 0 ? config->name[seat]
+                                           : member_name_digest(report_name(seat));
     struct change_request *request = fleet_request(fleet, via, kind, name);
     request->until_us = fleet->world->now_us + VERDICT_US;
     fleet->timed = via;

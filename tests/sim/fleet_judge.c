@@ -218,8 +218,8 @@ static void judge_stored(void *context, struct machine *machine)
     const struct paxos_view view = paxos_view_of(core);
     host->is_stale = false;
     host->has_config = config->member_count > 0;
-    host->is_member = host->has_config && config->is_guest == 0;
-    if (host->is_stray || config->is_guest != 0 || view.accepted.round == 0) {
+    host->is_member = host->has_config && config->is_joining == 0;
+    if (host->is_stray || config->is_joining != 0 || view.accepted.round == 0) {
         return;
     }
     struct ballot_fact *fact = judge_ballot(&fleet->world->judge, view.accepted);
@@ -256,7 +256,7 @@ static bool judge_halt(void *context, struct machine *machine, uint32_t halt)
     struct fleet *fleet = context;
     struct fleet_host *host = fleet_host(fleet, machine);
     if (host->is_clone && halt != PAXOS_HALT_NONE) {
-        if (halt == PAXOS_HALT_TWIN) {
+        if (halt == PAXOS_HALT_CLONE) {
             FLEET_SAW(fleet, CLONED);
         }
         machine->start_at_us = NEVER;
@@ -268,7 +268,7 @@ static bool judge_halt(void *context, struct machine *machine, uint32_t halt)
         host->has_url = true;
         return true;
     }
-    if (halt == PAXOS_HALT_RESEATED) {
+    if (halt == PAXOS_HALT_NEW_INDEX) {
         FLEET_SAW(fleet, RESEATED);
     }
     if (halt == PAXOS_HALT_REMOVED || halt == PAXOS_HALT_CALLED ||

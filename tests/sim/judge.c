@@ -190,7 +190,7 @@ static cs_slot chosen_of(const struct ballot_fact *fact)
 static void note_vote(struct world *world, const struct node *node)
 {
     const struct shadow_log *log = &node->shadow.durable;
-    if (log->config.is_guest != 0) {
+    if (log->config.is_joining != 0) {
         return;
     }
     struct ballot_fact *fact = judge_ballot(&world->judge, log->accepted);

@@ -36,8 +36,8 @@ static struct wal_settings settings_of(const struct world *world, struct node *n
         .boot_step = boot_step,
         .is_alone = swarm->node_count == 1,
         .fresh_incarnation = node_draw_id(node),
-        .seat = node->seat,
-        .name = card_name_digest(report_name(node->seat)),
+        .member_index = node->seat,
+        .name = member_name_digest(report_name(node->seat)),
     };
 }
 

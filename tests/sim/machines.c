@@ -30,7 +30,7 @@ static void fail(const struct machine *machine, const char *rule, const char *wh
 
 const char *machine_label(const struct machine *machine)
 {
-    static char texts[2][CARD_NAME_BYTES + 32];
+    static char texts[2][MEMBER_NAME_BYTES + 32];
     static unsigned next;
     char *text = texts[next++ % 2];
     (void)snprintf(text, sizeof texts[0], "%s@a%u/%u", machine->name, machine->address,
@@ -177,7 +177,7 @@ struct replica_settings machine_draw_settings(struct machine *machine,
 {
     struct machines *machines = machine->machines;
     struct replica_settings settings = {
-        .core = {.seat = machine->seat,
+        .core = {.member_index = machine->seat,
                  .incarnation = recovery->incarnation,
                  .origin = recovery->base.origin,
                  .boot = recovery->boot,
@@ -231,7 +231,7 @@ static void make_replica(struct machine *machine,
                                                 .send_urgent = wiring_send_urgent,
                                                 .reply_peer = wiring_reply,
                                                 .route = wiring_route,
-                                                .store_book = store_book,
+                                                .store_address_book = store_book,
                                                 .append_log = append_log,
                                                 .read_log = read_log,
                                                 .order_snapshot = order_snapshot,
@@ -305,8 +305,8 @@ struct wal_settings machine_draw_log_settings(struct machine *machine)
         .ring_bytes = PAYLOAD_BYTES,
         .window_entries = machines->window_entries,
         .is_alone = machines->count == 1 && !machine->joins,
-        .seat = machine->seat,
-        .name = card_name_digest(machine->name)};
+        .member_index = machine->seat,
+        .name = member_name_digest(machine->name)};
     settings.boot_step = random_between(&machines->random, 1, 1 << 24);
     settings.fresh_incarnation = machines_draw_id(machines);
     return settings;
@@ -333,7 +333,7 @@ static void start(struct machine *machine)
     static struct address_book book; // replica_new() copies it
     uint32_t member_count = wiring_open_book(machine, &recovery.core.config, &book);
     struct replica_settings replica = machine_draw_settings(machine, &recovery);
-    replica.book = &book;
+    replica.address_book = &book;
     replica.core.member_count = member_count;
     machine_run(machine, &replica, &recovery);
 }
@@ -411,9 +411,9 @@ static void maybe_restart(struct machine *machine)
         CHECK(wal_mark_stale(&machine->files, machines_draw_id(machine->machines)) == 0);
     } else if (halt == PAXOS_HALT_WIPED) {
         machine->joins = true;
-    } else if (halt == PAXOS_HALT_RESEATED && is_founder) {
+    } else if (halt == PAXOS_HALT_NEW_INDEX && is_founder) {
         machine->start_at_us = NEVER; // a server refuses a founder another seat
-    } else if (halt == PAXOS_HALT_RESEATED) {
+    } else if (halt == PAXOS_HALT_NEW_INDEX) {
         machine->next_seat = peer;
     } else {
         fail(machine, "halt", paxos_halt_name(halt));

@@ -44,14 +44,14 @@ enum machine_defect { // it still replies to heartbeats
 
 struct machine {
     struct machines *machines;
-    char name[CARD_NAME_BYTES];
+    char name[MEMBER_NAME_BYTES];
     uint32_t address; // at which it listens, from 1; 0: nowhere
     struct address_book
         settings;       // what its file or --join=URL gives; its own card is advertised
     bool joins;         // --join
     bool is_replica;    // --replica
     uint32_t seat;      // of its last start
-    uint32_t next_seat; // after PAXOS_HALT_RESEATED; otherwise PAXOS_MEMBERS_MAX
+    uint32_t next_seat; // after PAXOS_HALT_NEW_INDEX; otherwise PAXOS_MEMBERS_MAX
     struct home home;   // of its last start
     uint64_t life;      // rises with each start
     struct paxos_id incarnation;        // of its last start

@@ -111,8 +111,9 @@ static void request(struct fleet *fleet, const struct machine *via, uint32_t kin
         &fleet->machines.at[random_below(&fleet->random, MACHINES_MAX)];
     const struct paxos_config *config = &fleet->world->judge.settled;
     uint64_t name = config->name[random_below(&fleet->random, config->member_count)];
-    name = name != 0 ? name
-                     : card_name_digest(other->name[0] != '\0' ? other->name : via->name);
+    name = name != 0
+               ? name
+               : member_name_digest(other->name[0] != '\0' ? other->name : via->name);
     (void)fleet_request(fleet, via, kind, name);
 }
 

@@ -336,7 +336,7 @@ static bool is_too_old(struct world *world, const struct frame *frame)
     return (is_late && (world->liveness.bound_us == JOIN_BOUND_US ||
                         type == PAXOS_HEARTBEAT_REPLY)) ||
            (world->liveness.is_judged &&
-            (type == PAXOS_HANDOVER || type == PAXOS_ROSTER || type == PAXOS_MEMBERS));
+            (type == PAXOS_HANDOVER || type == PAXOS_CONFIG || type == PAXOS_MEMBERS));
 }
 
 void network_arrive(struct world *world, uint32_t frame_index)

@@ -96,7 +96,7 @@ static void make_settings(struct world *world,
     struct random *random = &node->identity_random;
     *settings = (struct replica_settings){
         .core = swarm->core,
-        .book = network_book(world),
+        .address_book = network_book(world),
         .requests_waiting_max = swarm->requests_waiting_max,
         .request_bytes_waiting_max = 1024 * 1024,
         .batch_commands_max = swarm->batch_commands_max,
@@ -113,7 +113,7 @@ static void make_settings(struct world *world,
         .checkpoint_slots = 16,
     };
     struct paxos_settings *core = &settings->core;
-    core->seat = node->seat;
+    core->member_index = node->seat;
     core->member_count = swarm->node_count;
     core->incarnation = recovery->incarnation;
     core->fresh_cluster_id = origin_mark_empty(node_draw_id(node));

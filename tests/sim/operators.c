@@ -248,7 +248,7 @@ static void exchange(struct world *world)
 static bool is_settled(const struct node *node)
 {
     const struct paxos_config *config = &node->shadow.durable.config;
-    return node->loss == LOSS_NONE && config->started != 0 && config->is_guest == 0;
+    return node->loss == LOSS_NONE && config->started != 0 && config->is_joining == 0;
 }
 
 bool operators_exchange(struct world *world, struct node *node)
@@ -285,11 +285,11 @@ bool operators_find_exchanged(struct world *world,
     if ((world->exchanged >> node->seat & 1) == 0) {
         return false;
     }
-    const struct paxos_settings settings = {.seat = node->seat,
+    const struct paxos_settings settings = {.member_index = node->seat,
                                             .member_count = world->swarm.node_count,
                                             .incarnation = recovery->incarnation};
     // In doubt, after rot, it would be a guest, and may have any seat.
-    if (recovery->core.config.is_guest == 0 &&
+    if (recovery->core.config.is_joining == 0 &&
         paxos_config_fits(&settings, &recovery->core.config)) {
         report_fail(world, "G1", node, 0, NO_BALLOT,
                     "the disk of another node is taken for its own");

@@ -98,7 +98,7 @@ judge_patched(struct world *world, struct node *node, const struct wal_recovery 
         node->loss == LOSS_DOUBTED && recovery->core.token >= node->shadow.durable_token;
     // A start that was cut short may have written down a doubt that does not show any more.
     bool is_doubted =
-        recovery->staleness != WAL_STALE_NONE || recovery->core.config.is_guest != 0;
+        recovery->staleness != WAL_STALE_NONE || recovery->core.config.is_joining != 0;
     node->is_patched = false;
     node->next_base = recovery->base; // of another time, too
     if (!is_doubted && is_whole) {
@@ -129,7 +129,7 @@ static void
 judge_guest(struct world *world, struct node *node, const struct wal_recovery *recovery)
 {
     struct shadow *shadow = &node->shadow;
-    bool was_guest = shadow->durable.config.is_guest != 0;
+    bool was_guest = shadow->durable.config.is_joining != 0;
     bool is_doubted = recovery->staleness != WAL_STALE_NONE;
     // Before START there is nothing to forget.
     bool is_started = shadow->durable.config.started != 0 && world->swarm.node_count > 1;
@@ -139,19 +139,19 @@ judge_guest(struct world *world, struct node *node, const struct wal_recovery *r
                     recovery->message);
     }
     bool may_be = must_be || node->loss != LOSS_NONE || node->has_rotted;
-    bool is_guest = recovery->core.config.is_guest != 0;
+    bool is_guest = recovery->core.config.is_joining != 0;
     if (is_guest ? !may_be : must_be) {
         report_fail(world, "M1", node, 0, NO_BALLOT,
                     "recovered guest %u; before it was %d, disowned %d, in doubt %u",
-                    recovery->core.config.is_guest, was_guest, node->is_disowned,
+                    recovery->core.config.is_joining, was_guest, node->is_disowned,
                     recovery->staleness);
     }
     if (is_guest && node->loss == LOSS_NONE) { // rot made it look like an older one
         atlas_lose(world, node, LOSS_DOUBTED);
         node->lost_incarnation = (struct paxos_id){0};
     }
-    shadow->durable.config.is_guest = recovery->core.config.is_guest;
-    shadow->memory.config.is_guest = recovery->core.config.is_guest;
+    shadow->durable.config.is_joining = recovery->core.config.is_joining;
+    shadow->memory.config.is_joining = recovery->core.config.is_joining;
     node->is_disowned = false;
 }
 

@@ -88,7 +88,7 @@ const char *report_config(const struct paxos_config *config)
     (void)snprintf(text, sizeof text,
                    "generation=%u voters=%x learners=%x replicas=%x guest=%u",
                    config->generation, paxos_config_voters(config), config->learners,
-                   config->replicas, config->is_guest);
+                   config->replicas, config->is_joining);
     return text;
 }
 

@@ -456,7 +456,7 @@ static bool is_level(const struct machine *machine)
     }
     const struct paxos_view view = *replica_view(machine->replica);
     return view.role >= PAXOS_FOLLOWER && view.happy && view.decided == view.length &&
-           paxos_config_of(replica_core(machine->replica))->is_guest == 0;
+           paxos_config_of(replica_core(machine->replica))->is_joining == 0;
 }
 
 static bool says_why(const struct restores *self, uint32_t seat)

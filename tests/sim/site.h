@@ -39,7 +39,7 @@ struct site_process { // as struct starting
     struct settings settings;
     struct settings staged;
     struct member_index_sources sources;
-    struct seating seating;
+    struct member_layout seating;
     struct start_plan plan; // the last one
     enum start_action next;
     bool is_again;   // the next start is a restart within the process

@@ -239,7 +239,7 @@ bool site_etcd_import(struct site *site, struct site_server *server)
     takeover_rank_describe(takeover, import.kv, !member->is_partial);
     takeover_rank_take_facts(takeover, files,
                              server->process.found.peer_facts.start.facts);
-    server->process.found.peer_facts.start.facts[SEAT_ALONE] =
+    server->process.found.peer_facts.start.facts[SELF_ALONE] =
         mask_count(server->listed) == 1;
     SITE_TRACE(site, server, "reads term %llu, index %llu, partial=%d",
                (unsigned long long)member->log.term,
@@ -276,7 +276,8 @@ void site_etcd_finish(void *context, struct machine *machine)
     }
     struct site_member *member = site_member_of(site, server);
     SITE_TRACE(site, server, "%s", "moves etcd's files");
-    CHECK(members_writer_write(&machine->files, replica_book(machine->replica)) == 0);
+    CHECK(members_writer_write(&machine->files, replica_address_book(machine->replica)) ==
+          0);
     CHECK(note_remove(&machine->files, NOTE_IMPORTING) == 0);
     server->process.is_pending = member->has_files = false;
     member->has_moved = true;

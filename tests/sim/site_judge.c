@@ -232,7 +232,7 @@ void site_judge_turn(struct site *site, struct site_server *server)
     server->cluster = find_cluster(site, server, config->cluster_id);
     SITE_TRACE(site, server, "is in cluster %016llx %s",
                (unsigned long long)config->cluster_id.high, report_config(config));
-    if (!server->may_found && config->generation == 0 && config->is_guest == 0 &&
+    if (!server->may_found && config->generation == 0 && config->is_joining == 0 &&
         !origin_is_restored_cluster(config->cluster_id)) {
         SITE_FAIL(site, "founded-empty", "%s must wait for data, but founds a cluster",
                   label(server));
@@ -350,7 +350,8 @@ static void judge_steady(struct site *site,
                          const struct site_server *from,
                          const struct site_server *to)
 {
-    bool leads = replica_view(from->machine->replica)->leader_seat == from->machine->seat;
+    bool leads =
+        replica_view(from->machine->replica)->leader_index == from->machine->seat;
     if (leads && site->cluster_count == 2 &&
         to->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_CALLED) {
         SITE_FAIL(site, "two-clusters", "%s does not say that its predecessor serves",
@@ -399,7 +400,7 @@ static bool is_voter_for(const struct site_server *survivor,
     const struct replica *replica = survivor->machine->replica;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (mask_has(replica_view(replica)->voters, seat) &&
-            strcmp(replica_card(replica, seat)->name, other->machine->name) == 0) {
+            strcmp(replica_member_info(replica, seat)->name, other->machine->name) == 0) {
             return true;
         }
     }

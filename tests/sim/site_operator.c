@@ -223,7 +223,7 @@ static void join(struct site *site, struct site_server *known)
 static void remove_member(struct site *site, struct site_server *server)
 {
     const struct paxos_change change = {.id = site->world->now_us,
-                                        .name = card_name_digest(server->machine->name),
+                                        .name = member_name_digest(server->machine->name),
                                         .kind = PAXOS_CHANGE_REMOVE};
     const struct site_server *via = draw_server(site);
     if (chance(site, 300)) {

@@ -260,7 +260,7 @@ static bool prepare(struct site *site, struct site_server *server)
     }
     process->next = DO_NOTHING;
     members_writer_read(files, &process->sources.stored);
-    facts_of(server)[SEAT_GIVEN] = process->sources.is_reseated = process->is_reseated;
+    facts_of(server)[INDEX_GIVEN] = process->sources.has_new_index = process->is_reseated;
     if (process->is_reseated) {
         process->sources.told = process->book;
     }
@@ -280,11 +280,11 @@ static bool take_seat(struct site *site,
         return false;
     }
     if (member_index_choose(&process->sources, &process->seating)) {
-        peer_facts_take_seating(peer_facts, &process->seating);
+        peer_facts_take_layout(peer_facts, &process->seating);
     } else {
         facts_of(server)[DISK_MISPLACED] = true;
     }
-    while (site_step(site, server, START_SEATED) == DO_ASK_PORT) {
+    while (site_step(site, server, START_PLACED) == DO_ASK_PORT) {
         for (uint32_t i = 0; i < SITE_SERVERS; i++) {
             facts_of(server)[PORT_DIALED] |= site_dials(&site->servers[i], server);
         }
@@ -297,14 +297,14 @@ static void
 run(struct site *site, struct site_server *server, const struct wal_recovery *recovery)
 {
     const struct site_process *process = &server->process;
-    const struct seating *seating = &process->seating;
+    const struct member_layout *seating = &process->seating;
     const bool *facts = facts_of(server);
     struct machine *machine = server->machine;
-    machine->seat = seating->book.own_seat;
+    machine->seat = seating->address_book.own_index;
     machine->joins = seating->joins;
     machine->home = seating->home;
     struct replica_settings settings = machine_draw_settings(machine, recovery);
-    settings.book = &seating->book;
+    settings.address_book = &seating->address_book;
     settings.expects_returning = process->settings.is_rejoin;
     settings.rank =
         process->is_pending ? &site_member_of(site, server)->takeover.rank : NULL;
@@ -334,8 +334,9 @@ static void open_log(struct site *site, struct site_server *server)
     const struct member_index_sources *sources = &server->process.sources;
     struct wal_settings settings = machine_draw_log_settings(machine);
     struct wal_recovery recovery;
-    settings.is_alone = member_index_count_founders(sources, &settings.seat) == 1 &&
-                        !sources->settings->is_join;
+    settings.is_alone =
+        member_index_count_founders(sources, &settings.member_index) == 1 &&
+        !sources->settings->is_join;
     settings.is_restart = facts_of(server)[WAS_RUN];
     if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
         SITE_FAIL(site, "mixed-files", "%s: %s", machine_label(machine),
@@ -392,12 +393,12 @@ static void end_run(struct site_server *server, bool is_again)
     struct site_process *process = &server->process;
     const struct replica *replica = server->machine->replica;
     facts_of(server)[WAS_RUN] = true;
-    process->is_reseated = replica_halt(replica) == PAXOS_HALT_RESEATED;
+    process->is_reseated = replica_halt(replica) == PAXOS_HALT_NEW_INDEX;
     if (process->is_reseated) {
         const struct paxos_config *config = paxos_latest_of(replica_core(replica));
-        member_index_move(replica_book(replica), config, replica_halt_peer(replica),
-                          &process->book);
-        member_index_complete(&process->seating.book, config, &process->book);
+        member_index_move(replica_address_book(replica), config,
+                          replica_halt_peer(replica), &process->book);
+        member_index_complete(&process->seating.address_book, config, &process->book);
     }
     process->is_again = is_again;
     server->has_exited = !is_again;
@@ -409,17 +410,17 @@ static void halt(struct site *site, struct site_server *server, uint32_t reason)
 {
     const struct files *files = &server->machine->files;
     bool is_removed = reason == PAXOS_HALT_REMOVED;
-    bool is_clone = reason == PAXOS_HALT_TWIN && server->machine->home.has_moved;
+    bool is_clone = reason == PAXOS_HALT_CLONE && server->machine->home.has_moved;
     bool is_stale = paxos_halt_is_stale(reason) && !is_clone;
     bool rejoins = is_removed && site_step(site, server, START_REMOVED) == DO_RESTART;
     SITE_TRACE(site, server, "halts: %s", paxos_halt_name(reason));
-    end_run(server, rejoins || is_stale || reason == PAXOS_HALT_RESEATED);
+    end_run(server, rejoins || is_stale || reason == PAXOS_HALT_NEW_INDEX);
     if (is_stale) {
         CHECK(wal_mark_stale(files, machines_draw_id(&site->machines)) == 0);
     } else if (is_removed || is_clone || reason == PAXOS_HALT_CALLED) {
         CHECK(halted_write(files, is_removed ? HALTED_REMOVED "by request" : "halted") ==
               0);
-    } else if (reason != PAXOS_HALT_RESEATED && reason != PAXOS_HALT_WIPED) {
+    } else if (reason != PAXOS_HALT_NEW_INDEX && reason != PAXOS_HALT_WIPED) {
         SITE_FAIL(site, "halt", "%s: %s", machine_label(server->machine),
                   paxos_halt_name(reason));
     }
@@ -458,7 +459,7 @@ void site_watch(void *context, struct machine *machine)
     } else if (pulled.slot != 0) {
         end_run(server, true);
         CHECK(wal_adopt_base(&machine->files, &pulled) == 0);
-    } else if (now_ms >= server->process.watch_ms || !facts_of(server)[SEAT_FOLLOWS] ||
+    } else if (now_ms >= server->process.watch_ms || !facts_of(server)[SELF_FOLLOWS] ||
                server->has_stage) {
         take_step(site, server, now_ms);
     }

@@ -286,7 +286,7 @@ static void force_alone(struct site *site, uint32_t at)
     const struct site_server *server = &site->servers[at];
     bool has_started = false;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (!mask_has(server->process.found.peer_facts.swap.unranked, seat)) {
+        if (!mask_has(server->process.found.peer_facts.takeover.unranked, seat)) {
             continue;
         }
         uint32_t other =
@@ -392,7 +392,7 @@ static bool follow(struct site *site, const struct remedy *remedy)
 static void apply_remedy(struct site *site)
 {
     static const struct remedy AT_ONCE[] = {
-        {"undo its swap", undo},
+        {"undo its migration", undo},
         {"run etcdctl alarm disarm", swap_again},
         {"no member has a better log", swap_again},
         {"use the flag there", force_newer},

@@ -249,7 +249,7 @@ static void judge_modesty(struct tolerance *self, uint32_t index, uint32_t quoru
 static void
 judge_link(struct tolerance *self, uint32_t index, uint32_t one, uint32_t other)
 {
-    char text[2 * CARD_NAME_BYTES + 64];
+    char text[2 * MEMBER_NAME_BYTES + 64];
     (void)snprintf(text, sizeof text, "the link between %s and %s fails, although",
                    self->machines.at[one].name, self->machines.at[other].name);
     bool is_named = strstr(self->status[index], text) != NULL;

@@ -31,7 +31,7 @@ list(struct address_book *book, uint32_t seat, const char *name, uint32_t addres
 
 void wiring_list_founders(struct machine *machine, uint32_t seat)
 {
-    machine->settings = (struct address_book){.own_seat = seat};
+    machine->settings = (struct address_book){.own_index = seat};
     for (uint32_t i = 0; i < machine->machines->count; i++) {
         list(&machine->settings, i, report_name(i), i + 1);
     }
@@ -43,17 +43,17 @@ void wiring_list_founders(struct machine *machine, uint32_t seat)
 void wiring_advertise(struct machine *machine, uint32_t address)
 {
     struct address_book *book = &machine->settings;
-    bool has_joined = book->cards[book->own_seat].has_joined;
-    list(book, book->own_seat, machine->name, address);
-    book->cards[book->own_seat].has_joined = has_joined;
+    bool has_joined = book->infos[book->own_index].has_joined;
+    list(book, book->own_index, machine->name, address);
+    book->infos[book->own_index].has_joined = has_joined;
 }
 
 void wiring_edit_settings(struct machine *machine, const struct machine *moved)
 {
     struct address_book *book = &machine->settings;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (seat != book->own_seat && book->listed[seat][0] != '\0' &&
-            strcmp(book->cards[seat].name, moved->name) == 0) {
+        if (seat != book->own_index && book->listed[seat][0] != '\0' &&
+            strcmp(book->infos[seat].name, moved->name) == 0) {
             list(book, seat, moved->name, moved->address);
         }
     }
@@ -62,41 +62,42 @@ void wiring_edit_settings(struct machine *machine, const struct machine *moved)
 void wiring_list_members(struct machine *machine, const struct machine *known)
 {
     struct address_book *book = &machine->settings;
-    struct card own = book->cards[book->own_seat];
+    struct member_info own = book->infos[book->own_index];
     uint32_t members = replica_view(known->replica)->members;
-    *book = (struct address_book){.own_seat = PAXOS_MEMBERS_MAX - 1}; // if none is vacant
+    *book =
+        (struct address_book){.own_index = PAXOS_MEMBERS_MAX - 1}; // if none is vacant
     for (uint32_t seat = PAXOS_MEMBERS_MAX; seat-- > 0;) {
-        book->own_seat = (members >> seat & 1) == 0 ? seat : book->own_seat;
+        book->own_index = (members >> seat & 1) == 0 ? seat : book->own_index;
     }
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct card *card = replica_card(known->replica, seat);
+        const struct member_info *card = replica_member_info(known->replica, seat);
         if ((members >> seat & 1) != 0 && card->name[0] != '\0') {
             address_book_list(book, seat, card->name, card->peer);
             book->listed[seat][0] = '\0';
-            book->own_seat =
-                strcmp(card->name, machine->name) == 0 ? seat : book->own_seat;
+            book->own_index =
+                strcmp(card->name, machine->name) == 0 ? seat : book->own_index;
         }
     }
-    address_book_list(book, book->own_seat, machine->name, own.peer);
-    book->cards[book->own_seat].has_joined = true;
+    address_book_list(book, book->own_index, machine->name, own.peer);
+    book->infos[book->own_index].has_joined = true;
     machine->joins = true;
 }
 
 void wiring_follow_seat(struct machine *machine)
 {
     struct address_book *book = &machine->settings;
-    const struct card own = book->cards[book->own_seat];
-    if (book->own_seat != machine->seat) {
-        address_book_list(book, book->own_seat, "", "");
-        book->own_seat = machine->seat;
-        address_book_list(book, book->own_seat, own.name, own.peer);
-        book->cards[book->own_seat].has_joined = own.has_joined;
+    const struct member_info own = book->infos[book->own_index];
+    if (book->own_index != machine->seat) {
+        address_book_list(book, book->own_index, "", "");
+        book->own_index = machine->seat;
+        address_book_list(book, book->own_index, own.name, own.peer);
+        book->infos[book->own_index].has_joined = own.has_joined;
     }
 }
 
 void wiring_list_peer(struct machine *machine, const struct machine *peer, uint32_t seat)
 {
-    if (seat != machine->settings.own_seat && peer != machine) {
+    if (seat != machine->settings.own_index && peer != machine) {
         list(&machine->settings, seat, peer->name, peer->address);
     }
 }
@@ -120,10 +121,10 @@ static void take_edits(const struct address_book *settings, struct address_book 
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const char *listed = settings->listed[seat];
         if (listed[0] != '\0' &&
-            strcmp(settings->cards[seat].name, book->cards[seat].name) == 0 &&
+            strcmp(settings->infos[seat].name, book->infos[seat].name) == 0 &&
             strcmp(listed, book->listed[seat]) != 0) {
-            memcpy(book->listed[seat], listed, CARD_ADDRESS_BYTES);
-            memcpy(book->dialed[seat], listed, CARD_ADDRESS_BYTES);
+            memcpy(book->listed[seat], listed, MEMBER_ADDRESS_BYTES);
+            memcpy(book->dialed[seat], listed, MEMBER_ADDRESS_BYTES);
         }
     }
 }
@@ -140,24 +141,24 @@ uint32_t wiring_open_book(struct machine *machine,
     } else {
         CHECK(address_book_unpack(view_of_buffer(&bytes), out_book));
         machine->home =
-            address_book_find_home(out_book, &settings->cards[settings->own_seat]);
+            address_book_find_home(out_book, &settings->infos[settings->own_index]);
         take_edits(settings, out_book);
     }
     buffer_fini(&bytes);
-    uint32_t seat = paxos_config_find(config, card_name_digest(machine->name));
+    uint32_t seat = paxos_config_find(config, member_name_digest(machine->name));
     seat = machine->next_seat < PAXOS_MEMBERS_MAX ? machine->next_seat : seat;
-    seat = seat < PAXOS_MEMBERS_MAX ? seat : out_book->own_seat;
+    seat = seat < PAXOS_MEMBERS_MAX ? seat : out_book->own_index;
     machine->next_seat = PAXOS_MEMBERS_MAX;
-    if (seat != out_book->own_seat) {
-        address_book_list(out_book, out_book->own_seat, "", "");
+    if (seat != out_book->own_index) {
+        address_book_list(out_book, out_book->own_index, "", "");
     }
-    const struct card *own = &settings->cards[settings->own_seat];
+    const struct member_info *own = &settings->infos[settings->own_index];
     address_book_list(out_book, seat, own->name, own->peer);
-    out_book->cards[seat].has_joined = own->has_joined;
-    machine->seat = out_book->own_seat = seat;
+    out_book->infos[seat].has_joined = own->has_joined;
+    machine->seat = out_book->own_index = seat;
     uint32_t count = seat + 1;
     for (uint32_t i = count; i < PAXOS_MEMBERS_MAX; i++) {
-        count = out_book->cards[i].name[0] != '\0' ? i + 1 : count;
+        count = out_book->infos[i].name[0] != '\0' ? i + 1 : count;
     }
     bool is_founded = config->generation == 0 && seat < config->member_count;
     return is_founded ? config->member_count : count;
@@ -187,12 +188,13 @@ trace_frame(const struct machine *from, const struct machine *to, struct cs_view
     const struct paxos_message *message = &world->judge.frame.core;
     if (wire_unpack(bytes, &world->judge.frame) == WIRE_OK &&
         world->judge.frame.kind == WIRE_CORE) {
-        bool is_roster = message->type == PAXOS_ROSTER;
+        bool is_roster = message->type == PAXOS_CONFIG;
         report_event(world, NULL, "%s sends %s to %s ballot=%s %s%s", machine_label(from),
                      paxos_message_name(message->type), machine_label(to),
                      report_ballot(message->ballot),
-                     is_roster ? report_config(&message->roster.config) : "",
-                     is_roster && message->roster.is_settled != 0 ? " settled" : "");
+                     is_roster ? report_config(&message->config_message.config) : "",
+                     is_roster && message->config_message.is_settled != 0 ? " settled"
+                                                                          : "");
     }
 }
 

@@ -5,7 +5,7 @@
 #define CONSENS_TESTS_SUPPORT_ADDRESS_BOOK_H
 
 #include "base/check.h"
-#include "wire/card.h"
+#include "wire/member_info.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -17,10 +17,10 @@ static inline void address_book_list(struct address_book *book,
                                      const char *peer)
 {
     CHECK(seat < PAXOS_MEMBERS_MAX);
-    struct card card = {0};
+    struct member_info card = {0};
     (void)snprintf(card.name, sizeof card.name, "%s", name);
     (void)snprintf(card.peer, sizeof card.peer, "%s", peer);
-    book->cards[seat] = card;
+    book->infos[seat] = card;
     memcpy(book->dialed[seat], card.peer, sizeof card.peer);
     memcpy(book->listed[seat], card.peer, sizeof card.peer);
 }

@@ -32,7 +32,7 @@ static inline const char *paxos_message_name(uint32_t type)
         [PAXOS_PREPARE_MEMBERS] = "PREPARE_MEMBERS",
         [PAXOS_MEMBERS] = "MEMBERS",
         [PAXOS_OFFER] = "OFFER",
-        [PAXOS_ROSTER] = "ROSTER",
+        [PAXOS_CONFIG] = "ROSTER",
         [PAXOS_CHANGE] = "CHANGE",
         [PAXOS_CHANGE_REPLY] = "CHANGE_REPLY",
     };

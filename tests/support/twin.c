@@ -199,7 +199,7 @@ void twin_configure(struct twin *twin, struct cs_buffer *out)
 
 void twin_change_members(struct twin *twin)
 {
-    enum { GAP = 3, SEAT = 4 };
+    enum { GAP = 3, INDEX = 4 };
     struct paxos_config *config = &twin->config;
     uint32_t turn = ++config->generation % 3;
     bool has_seat = turn != 0;
@@ -207,13 +207,13 @@ void twin_change_members(struct twin *twin)
     for (uint32_t seat = 0; seat < GAP; seat++) {
         config->name[seat] = TWIN_FIRST_NAME + seat;
     }
-    config->member_count = has_seat ? SEAT + 1 : GAP;
+    config->member_count = has_seat ? INDEX + 1 : GAP;
     config->vacant = has_seat ? 1u << GAP : 0;
-    config->learners = turn == 1 ? 1u << SEAT : 0;
-    config->replicas = turn == 2 ? 1u << SEAT : 0;
-    config->node[SEAT] = has_seat ? 50 : 0;
-    config->name[SEAT] = has_seat ? TWIN_FIRST_NAME + SEAT : 0;
-    config->incarnation[SEAT] = (struct paxos_id){.low = has_seat ? 51 : 0};
+    config->learners = turn == 1 ? 1u << INDEX : 0;
+    config->replicas = turn == 2 ? 1u << INDEX : 0;
+    config->node[INDEX] = has_seat ? 50 : 0;
+    config->name[INDEX] = has_seat ? TWIN_FIRST_NAME + INDEX : 0;
+    config->incarnation[INDEX] = (struct paxos_id){.low = has_seat ? 51 : 0};
 }
 
 void twin_repair(const struct twin *twin,

@@ -46,7 +46,7 @@ def read_prose(page):
 
 @functools.cache
 def find_anchors(page):
-    """Returns the anchors that GitHub gives to the headings."""
+    """Returns the anchors that GitHub gives to the headings, and the explicit ones."""
     anchors = set()
     for _, line in read_prose(page):
         if heading := re.match(r"#+ +(.*)", line):
@@ -57,6 +57,7 @@ def find_anchors(page):
                 count += 1
                 anchor = f"{first}-{count}"
             anchors.add(anchor)
+        anchors.update(re.findall(r'<a id="(.+?)">', line))
     return anchors
 
 

@@ -12,7 +12,9 @@
 static struct write_item *
 push(struct write_queue *queue, uint32_t seat, uint64_t request_id, const char *value)
 {
-    struct command_origin origin = {.seat = seat, .boot = 3, .request_id = request_id};
+    struct command_origin origin = {.member_index = seat,
+                                    .boot = 3,
+                                    .request_id = request_id};
     struct command command = {
         .op.number = OP_PUT,
         .op.key = view_of("k", 1),
@@ -34,7 +36,7 @@ static void batch_packs_in_order_of_arrival(void **state)
     (void)push(&queue, 2, 2, "two");
     struct write_pack pack = write_queue_pack(&queue, &limits);
     assert_int_equal(pack.count, 2);
-    assert_int_equal(pack.seats_mask, 0x5);
+    assert_int_equal(pack.members_mask, 0x5);
     struct reader reader;
     uint32_t count = 0;
     assert_true(batch_open(pack.payload, &reader, &count));

@@ -33,9 +33,10 @@ static struct attempt *start_on(const struct log_fixture *fixture)
     (void)snprintf(start->settings.data_directory, sizeof start->settings.data_directory,
                    "data/n1");
     start->engine.settings = &start->settings;
-    start->engine.membership.seating = (struct seating){.book.cards[0].name = "n1",
-                                                        .member_count = NODES,
-                                                        .members = (1u << NODES) - 1};
+    start->engine.membership.layout =
+        (struct member_layout){.address_book.infos[0].name = "n1",
+                               .member_count = NODES,
+                               .members = (1u << NODES) - 1};
     start->starting.may_found = true;
     start->engine.starting = &start->starting;
     start->engine.progress = &start->progress;

@@ -178,13 +178,13 @@ static void new_advice_is_logged_once_it_has_lasted_a_second(void **state)
     struct replica_settings *own = &nodes->node[0].replica->settings;
     told = (struct operator_log){0};
     warnings = &(struct warning_log){0};
-    own->swap_advice = "start n2";
+    own->takeover_advice = "start n2";
     tell(nodes, 0);
     tell_after(nodes, 1000);
     assert_non_null(strstr(said, "event=warning_begins name=advice text=\"start n2\"\n"));
-    own->swap_advice = "start n3";
+    own->takeover_advice = "start n3";
     tell_after(nodes, 1000);
-    own->swap_advice = "start n4";
+    own->takeover_advice = "start n4";
     tell_after(nodes, 1000);
     assert_string_equal(said, "");
     tell_after(nodes, 1000);

@@ -112,10 +112,10 @@ static struct attempt *start_on(const struct log_fixture *fixture, uint32_t node
     start->settings.node_count = node_count;
     start->settings.heartbeat_ms = 50;
     start->engine.settings = &start->settings;
-    start->engine.membership.seating =
-        (struct seating){.book.cards[0].name = "n1",
-                         .member_count = node_count,
-                         .members = (1u << node_count) - 1};
+    start->engine.membership.layout =
+        (struct member_layout){.address_book.infos[0].name = "n1",
+                               .member_count = node_count,
+                               .members = (1u << node_count) - 1};
     start->starting.may_found = true;
     start->engine.starting = &start->starting;
     start->engine.progress = &start->progress;

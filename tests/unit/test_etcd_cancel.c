@@ -98,7 +98,7 @@ static void writes_that_a_dead_leader_has_lost_are_not_sent_again(void **state)
     etcd_rig_close(begin("/kv/txn", CREATE(",'lease':7", OLDEST)));
     etcd_rig_close(begin("/kv/txn", CREATE("", "")));
     etcd_rig_close(begin("/kv/put", "{'key':<m/1>}"));
-    nodes_kill(nodes, replica_view(service_of_rig()->replica)->leader_seat);
+    nodes_kill(nodes, replica_view(service_of_rig()->replica)->leader_index);
     nodes->filter = NULL;
     etcd_rig_run(2000);
     expect_no_key();

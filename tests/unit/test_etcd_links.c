@@ -35,7 +35,7 @@ static void a_node_that_is_cut_off_makes_the_client_repeat_each_call(void **stat
 {
     (void)state;
     static uint32_t leader;
-    leader = replica_view(etcd_rig.nodes->node[etcd_rig.seat].replica)->leader_seat;
+    leader = replica_view(etcd_rig.nodes->node[etcd_rig.seat].replica)->leader_index;
     struct etcd_rig_call *watch = begin_watch();
     etcd_rig.nodes->context = &leader;
     etcd_rig.nodes->filter = lose_to_leader;

@@ -98,7 +98,7 @@ static void forge_forward(const struct world *world,
     struct batch_builder builder = {0};
     struct cs_buffer packed = {0};
     struct command_origin origin = {
-        .seat = forgery->origin_seat,
+        .member_index = forgery->origin_seat,
         .boot = forgery->boot,
         .request_id = 1000 + forgery->sequence,
     };
@@ -265,7 +265,8 @@ static void restarted_leader_says_nothing_about_ballots_it_may_have_led(void **s
     nodes_run(world.nodes, 500);
     core = replica_core(replica_at(&world, world.leader));
     assert_int_equal(paxos_watermarks_of(core)[world.follower].boot, forgery.boot);
-    assert_int_equal(replica_view(replica_at(&world, world.leader))->role, PAXOS_GATED);
+    assert_int_equal(replica_view(replica_at(&world, world.leader))->role,
+                     PAXOS_RECOVERING);
     forgery.sequence++;
     forgery.ballot.round += 5;
     deliver_forgery(&world, &forgery);

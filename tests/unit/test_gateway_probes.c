@@ -36,33 +36,33 @@ static void expect(const char *target, uint32_t troubles, int status, const char
 static void health_reports_the_alarm_and_then_the_leader(void **state)
 {
     (void)state;
-    expect("/health", TROUBLE_NO_VOTE, 200, HEALTHY);
-    expect("/health", TROUBLES_ALL, 503, SICK("ALARM NOSPACE"));
-    expect("/health?serializable=true", TROUBLES_ALL, 503, SICK("ALARM NOSPACE"));
-    expect("/health?exclude=CORRUPT&exclude=%4EOSPACE&serializable=false", TROUBLES_ALL,
+    expect("/health", PROBLEM_NO_VOTE, 200, HEALTHY);
+    expect("/health", PROBLEMS_ALL, 503, SICK("ALARM NOSPACE"));
+    expect("/health?serializable=true", PROBLEMS_ALL, 503, SICK("ALARM NOSPACE"));
+    expect("/health?exclude=CORRUPT&exclude=%4EOSPACE&serializable=false", PROBLEMS_ALL,
            503, SICK("RAFT NO LEADER"));
-    expect("/health?exclude=NOSPACE&serializable=true", TROUBLES_ALL, 200, HEALTHY);
+    expect("/health?exclude=NOSPACE&serializable=true", PROBLEMS_ALL, 200, HEALTHY);
 }
 
 static void a_check_can_be_excluded_unless_the_path_names_it(void **state)
 {
     (void)state;
-    expect("/readyz", TROUBLE_FULL, 200, "ok\n");
+    expect("/readyz", PROBLEM_FULL, 200, "ok\n");
     expect("/readyz?exclude=linearizable_read&exclude=&exclude=x&exclude=non_learner"
            "&verbose",
-           TROUBLE_UNREADY, 200, "[+]data_corruption ok\n[+]serializable_read ok\nok\n");
-    expect("/readyz/linearizable_read?exclude=linearizable_read", TROUBLE_UNREADY, 503,
+           PROBLEM_UNREADY, 200, "[+]data_corruption ok\n[+]serializable_read ok\nok\n");
+    expect("/readyz/linearizable_read?exclude=linearizable_read", PROBLEM_UNREADY, 503,
            "[-]linearizable_read failed: no leader\n\n");
-    expect("/livez/serializable_read?verbose=1", TROUBLES_ALL, 200,
+    expect("/livez/serializable_read?verbose=1", PROBLEMS_ALL, 200,
            "[+]serializable_read ok\nok\n");
 }
 
 static void a_replica_is_ready_and_a_joining_node_is_not(void **state)
 {
     (void)state;
-    expect("/readyz", TROUBLE_NO_VOTE, 200, "ok\n");
-    expect("/readyz/non_learner", TROUBLE_NO_VOTE, 503, LEARNER);
-    expect("/readyz?serializable=true", TROUBLE_NO_VOTE | TROUBLE_JOINING, 503,
+    expect("/readyz", PROBLEM_NO_VOTE, 200, "ok\n");
+    expect("/readyz/non_learner", PROBLEM_NO_VOTE, 503, LEARNER);
+    expect("/readyz?serializable=true", PROBLEM_NO_VOTE | PROBLEM_JOINING, 503,
            "[+]data_corruption ok\n[+]serializable_read ok\n" LEARNER);
 }
 

@@ -64,7 +64,7 @@ static bool make_learners(void *context, const struct nodes_frame *frame)
     assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &contents), WIRE_OK);
     if (message->type == PAXOS_HEARTBEAT_REPLY) {
         struct cs_buffer bytes = {0};
-        message->heartbeat_reply.gated = message->heartbeat_reply.abstains = 1;
+        message->heartbeat_reply.recovering = message->heartbeat_reply.abstains = 1;
         message->heartbeat_reply.happy = 0;
         wire_pack_core(&bytes, message, NULL, NULL);
         nodes_deliver(tamper->nodes, frame->to, view_of_buffer(&bytes));

@@ -80,7 +80,7 @@ static uint32_t lower_the_level(void)
             nodes->node[seat].replica->kv->level = LEVEL_USERS;
         }
     }
-    return nodes->node[0].replica->view.leader_seat;
+    return nodes->node[0].replica->view.leader_index;
 }
 
 static void hold_disks(bool is_held)

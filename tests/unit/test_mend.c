@@ -391,7 +391,7 @@ static void nothing_is_noted_behind_the_gate(void **state)
     uint32_t before = world->nodes->node[world->damaged].notes;
     nodes_run(world->nodes, 12 * 1000);
     struct paxos_view view = *replica_view(replica_of(world, world->damaged));
-    assert_int_equal(view.role, PAXOS_GATED);
+    assert_int_equal(view.role, PAXOS_RECOVERING);
     assert_int_equal(world->nodes->node[world->damaged].notes, before);
     tear_down(&world);
 }
@@ -420,7 +420,7 @@ static void a_new_boot_number_reaches_the_log_at_once(void **state)
     uint32_t leader = nodes_run_until_led(nodes);
     nodes_run(nodes, 500);
     uint32_t before = nodes->node[leader].notes;
-    nodes->node[leader].replica->output.noted.seats[(leader + 1) % 3].boot--;
+    nodes->node[leader].replica->output.noted.members[(leader + 1) % 3].boot--;
     nodes_run(nodes, 500);
     assert_int_equal(nodes->node[leader].notes, before + 1);
     nodes_free(&nodes);

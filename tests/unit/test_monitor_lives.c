@@ -81,7 +81,7 @@ live_again(struct under_test *test, cs_slot length, struct paxos_ballot promised
     }
     test->rig.view.promised = promised;
     test->rig.view.accepted = recovered->accepted;
-    test->rig.view.role = PAXOS_GATED;
+    test->rig.view.role = PAXOS_RECOVERING;
     test->rig.view.held = length;
     begin(test);
     return monitor_finding_of(test->monitor);
@@ -112,7 +112,7 @@ static void another_disk_is_taken_as_it_is(void **state)
     make(&test);
     follow(&test);
     monitor_forget(test.monitor);
-    test.rig.view = (struct paxos_view){.role = PAXOS_GATED};
+    test.rig.view = (struct paxos_view){.role = PAXOS_RECOVERING};
     begin(&test);
     assert_false(monitor_finding_of(test.monitor)->is_found);
     end(&test);

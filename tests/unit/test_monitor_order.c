@@ -147,7 +147,7 @@ static void lead_unhappily(struct under_test *test)
     paxos_rig_lead(rig);
     struct paxos_event propose = {.type = PAXOS_EVENT_PROPOSE,
                                   .entry = paxos_rig_entry(0, 1),
-                                  .waiting_seats = 2};
+                                  .waiting_members = 2};
     paxos_rig_step(rig, &propose);
     assert_int_equal(rig->effects.proposed_slot, 1);
     paxos_rig_persisted(rig);
@@ -400,8 +400,8 @@ static void promise_to_the_first_peer(struct under_test *test)
     paxos_rig_start(rig);
     paxos_rig_persisted(rig);
     paxos_rig_tick(rig);
-    struct paxos_message roster = paxos_rig_message(PAXOS_ROSTER, 1, rig);
-    struct paxos_config *config = &roster.roster.config;
+    struct paxos_message roster = paxos_rig_message(PAXOS_CONFIG, 1, rig);
+    struct paxos_config *config = &roster.config_message.config;
     roster.ballot = paxos_rig_ballot(8, 0);
     *config = *paxos_config_of(rig->core);
     config->generation = config->member_count = 2;

@@ -131,7 +131,7 @@ static void gated_node_promises_nothing(void **state)
     struct paxos_rig rig;
     paxos_rig_init(&rig, 0, 3);
     paxos_rig_start(&rig);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     struct paxos_message message = paxos_rig_prepare(&rig, paxos_rig_ballot(4, 1));
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_NONE);

@@ -36,7 +36,7 @@ roster_of(struct paxos_rig *rig, uint32_t from, struct paxos_config config)
         config.name[seat] = paxos_rig_name(seat);
         config.founders ^= config.incarnation[seat].high ^ config.incarnation[seat].low;
     }
-    config.is_guest = 0;
+    config.is_joining = 0;
     return changed_roster(rig, from, FIRST_ROUND, config);
 }
 
@@ -103,7 +103,7 @@ static void an_appointed_learner_without_that_config_halts(void **state)
     (void)state;
     struct paxos_rig rig;
     paxos_rig_init(&rig, GUEST_SEAT, 3);
-    rig.recovered.config.is_guest = 1;
+    rig.recovered.config.is_joining = 1;
     rig.settings.incarnation = guest_id(0);
     paxos_rig_start(&rig);
     struct paxos_message roster = roster_of(&rig, 1, appoint(rig.recovered.config));
@@ -117,7 +117,7 @@ static void a_node_becomes_a_learner_if_the_others_have_a_leader(void **state)
     struct paxos_rig rig;
     const struct paxos_config original = start_with_appointment(&rig);
     struct paxos_message roster = roster_of(&rig, 1, original);
-    roster.roster.is_settled = 1;
+    roster.config_message.is_settled = 1;
     paxos_rig_must_halt(&rig, &roster, PAXOS_HALT_AMNESIA);
     paxos_rig_fini(&rig);
 }
@@ -146,7 +146,7 @@ static void neither_a_replaced_directory_nor_a_latecomer_stops_a_member(void **s
 
     (void)paxos_rig_make_follower(&rig, 1);
     roster = roster_of(&rig, 1, appoint(original));
-    roster.roster.is_settled = 1; // a delayed message
+    roster.config_message.is_settled = 1; // a delayed message
     assert_int_equal(hear_and_wait(&rig, &roster), PAXOS_HALT_NONE);
     paxos_rig_fini(&rig);
 }

@@ -75,11 +75,11 @@ static uint32_t voters_of(const struct paxos_rig *rig)
 /* guest_id(seat) asks for that seat. */
 static struct paxos_message application(struct paxos_rig *rig, uint32_t seat)
 {
-    struct paxos_message message = paxos_rig_message(PAXOS_ROSTER, seat, rig);
+    struct paxos_message message = paxos_rig_message(PAXOS_CONFIG, seat, rig);
     message.from_incarnation = guest_id(seat);
-    message.roster = (struct paxos_roster){.config.is_guest = 1,
-                                           .name = paxos_rig_name(seat),
-                                           .joins = 1};
+    message.config_message = (struct paxos_config_message){.config.is_joining = 1,
+                                                           .name = paxos_rig_name(seat),
+                                                           .joins = 1};
     return message;
 }
 
@@ -90,7 +90,7 @@ static void apply(struct paxos_rig *rig, uint32_t seat, bool is_reached)
     paxos_rig_receive(rig, &message);
     message.type = PAXOS_MEMBERS;
     message.members =
-        (struct paxos_members){.config.is_guest = 1, .answers = rig->settings.nonce};
+        (struct paxos_members){.config.is_joining = 1, .answers = rig->settings.nonce};
     if (is_reached) {
         paxos_rig_receive(rig, &message);
     }
@@ -117,7 +117,8 @@ static void only_a_settled_leader_changes_members(void **state)
     ack(&rig, SECOND);
     assert_int_equal(request(&rig, 1, PAXOS_CHANGE_REMOVE, 2), PAXOS_VERDICT_NONE);
     paxos_rig_persisted(&rig);
-    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_ROSTER, 2)->roster.is_settled, 1);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_CONFIG, 2)->config_message.is_settled,
+                     1);
     assert_int_equal(request(&rig, 1, PAXOS_CHANGE_REMOVE, 2), PAXOS_VERDICT_DONE);
     paxos_rig_fini(&rig);
 }
@@ -161,8 +162,8 @@ static void a_founder_has_the_name_that_it_states(void **state)
     (void)state;
     struct paxos_rig rig;
     paxos_rig_make_leader(&rig);
-    struct paxos_message message = paxos_rig_message(PAXOS_ROSTER, 2, &rig);
-    message.roster.name = 1234;
+    struct paxos_message message = paxos_rig_message(PAXOS_CONFIG, 2, &rig);
+    message.config_message.name = 1234;
     message.from_incarnation = guest_id(2);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(config_complete(rig.core).name[2], paxos_rig_name(2));
@@ -178,12 +179,12 @@ static void an_applicant_is_admitted_once_it_is_reached(void **state)
     struct paxos_rig rig;
     lead(&rig, "vvv", ALL);
     struct paxos_message stray = application(&rig, 3);
-    stray.roster.joins = 0; // a stale directory would undo its own removal
+    stray.config_message.joins = 0; // a stale directory would undo its own removal
     paxos_rig_receive(&rig, &stray);
     assert_null(paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 3));
-    stray.roster.joins = 1; // also with --join
-    stray.roster.config = changed_config("vvvv", GENERATION - 1);
-    stray.roster.config.is_guest = 1;
+    stray.config_message.joins = 1; // also with --join
+    stray.config_message.config = changed_config("vvvv", GENERATION - 1);
+    stray.config_message.config.is_joining = 1;
     paxos_rig_receive(&rig, &stray);
     assert_null(paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 3));
     apply(&rig, 3, false);
@@ -246,9 +247,9 @@ static void a_stale_directory_may_have_forgotten_a_former_founder(void **state)
     lead(&rig, "vvv", ALL);
     talk(&rig, SECOND, SILENT_MS);
     struct paxos_message message = application(&rig, 2);
-    message.roster.config = changed_config("vvvv", 0);
-    message.roster.config.is_guest = 1;
-    message.roster.config.name[3] = 0;
+    message.config_message.config = changed_config("vvvv", 0);
+    message.config_message.config.is_joining = 1;
+    message.config_message.config.name[3] = 0;
     paxos_rig_receive(&rig, &message);
     assert_true(id_equal(paxos_route_of(rig.core, 2).incarnation, guest_id(2)));
     paxos_rig_fini(&rig);
@@ -262,10 +263,10 @@ static void only_an_empty_directory_can_ask_to_be_a_replica(void **state)
         lead(&rig, "vvv", ALL);
         talk(&rig, SECOND, SILENT_MS);
         struct paxos_message message = application(&rig, 2);
-        message.roster.is_replica = 1;
+        message.config_message.is_replica = 1;
         if (is_copy != 0) {
-            message.roster.config = *paxos_config_of(rig.core);
-            message.roster.config.is_guest = 1;
+            message.config_message.config = *paxos_config_of(rig.core);
+            message.config_message.config.is_joining = 1;
         }
         paxos_rig_receive(&rig, &message);
         assert_true(id_equal(rig.core->peers[2].applicant.incarnation, guest_id(2)));

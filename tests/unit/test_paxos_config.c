@@ -39,11 +39,11 @@ static void config_of_another_list_does_not_fit(void **state)
     more.member_count = 7;
     assert_false(paxos_config_fits(&more, config));
     struct paxos_settings moved = rig.settings;
-    moved.seat = 2;
+    moved.member_index = 2;
     assert_false(paxos_config_fits(&moved, config));
     struct paxos_settings beyond = rig.settings; // a seat that the Config does not have
     beyond.member_count = 7;
-    beyond.seat = 6;
+    beyond.member_index = 6;
     assert_false(paxos_config_fits(&beyond, config));
     struct paxos_settings replaced = rig.settings;
     replaced.incarnation = paxos_rig_incarnation(6);
@@ -116,7 +116,7 @@ static void seats_are_vacated_and_used_again(void **state)
     (void)state;
     const struct paxos_config full = changed_config("v-lr", GENERATION);
     assert_int_equal(paxos_config_find(&full, paxos_rig_name(3)), 3);
-    assert_int_equal(paxos_config_find(&full, 0), NO_SEAT);
+    assert_int_equal(paxos_config_find(&full, 0), NO_MEMBER);
     struct paxos_config config = config_without(&full, 3);
     config = config_without(&config, 2);
     struct paxos_config expected = changed_config("v", GENERATION + 2);
@@ -127,7 +127,7 @@ static void seats_are_vacated_and_used_again(void **state)
     expected = changed_config("v-L", GENERATION + 2);
     assert_memory_equal(&config, &expected, sizeof config);
     // The settings no longer say who is a member.
-    struct paxos_settings settings = {.seat = 2, .member_count = 7};
+    struct paxos_settings settings = {.member_index = 2, .member_count = 7};
     assert_false(paxos_config_fits(&settings, &config));
     settings.incarnation = guest_id(2);
     assert_true(paxos_config_fits(&settings, &config));

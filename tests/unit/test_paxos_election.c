@@ -129,7 +129,7 @@ static void gated_voters_do_not_make_a_quorum(void **state)
     struct paxos_rig rig;
     paxos_rig_make(&rig);
     struct answer answers[] = {{0}, unhappy(1), unhappy(2)};
-    answers[1].reply.gated = answers[2].reply.gated = 1;
+    answers[1].reply.recovering = answers[2].reply.recovering = 1;
     assert_false(takes_over(&rig, answers));
     paxos_rig_fini(&rig);
 }
@@ -154,7 +154,7 @@ static void happy_leader_is_followed(void **state)
     struct answer answers[] = {{0}, leading(1), unhappy(2)};
     assert_false(takes_over(&rig, answers));
     assert_true(rig.view.happy);
-    assert_int_equal(rig.view.leader_seat, 1);
+    assert_int_equal(rig.view.leader_index, 1);
     assert_int_equal(rig.view.leader.round, 3);
     answers[1].is_silent = true; // it is gone
     assert_true(takes_over(&rig, answers));
@@ -170,7 +170,7 @@ static void ballots_of_round_zero_never_lead(void **state)
     struct answer answers[] = {{0}, unhappy(1), unhappy(2)};
     answers[1].reply.happy = 1;
     assert_false(takes_over(&rig, answers)); // happy, whatever it means
-    assert_int_equal(rig.view.leader_seat, PAXOS_MEMBERS_MAX);
+    assert_int_equal(rig.view.leader_index, PAXOS_MEMBERS_MAX);
     assert_int_equal(rig.view.leader.round, 0);
     paxos_rig_fini(&rig);
 }
@@ -213,7 +213,7 @@ static void promiser_gives_its_proposer_time(void **state)
     paxos_rig_wait(&rig, 300); // past the short rounds of the start
     paxos_rig_promise(&rig, paxos_rig_ballot(5, 2));
     assert_true(rig.view.happy); // P1, though nobody has said a word yet
-    assert_int_equal(rig.view.leader_seat, 2);
+    assert_int_equal(rig.view.leader_index, 2);
     paxos_rig_wait(&rig, 60);
     assert_true(rig.view.happy);
     paxos_rig_wait(&rig, 200);
@@ -237,7 +237,7 @@ static void ballot_nobody_claims_gives_way_to_the_promised_one(void **state)
     answers[2] = unhappy(2);
     assert_false(takes_over(&rig, answers));
     assert_int_equal(rig.view.leader.round, 4);
-    assert_int_equal(rig.view.leader_seat, 1);
+    assert_int_equal(rig.view.leader_index, 1);
     paxos_rig_fini(&rig);
 }
 
@@ -531,7 +531,7 @@ static int count_rounds_of_full_node(uint32_t trouble_of_others)
     paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_DISK_ROOM});
     run_rounds(&rig, answers, 100);
     answers[1] = unhappy(1);
-    answers[1].reply.trouble = trouble_of_others;
+    answers[1].reply.problem = trouble_of_others;
     int rounds = 0;
     for (; rounds < 100 && rig.view.role != PAXOS_PREPARING; rounds++) {
         run_rounds(&rig, answers, 1);
@@ -543,8 +543,8 @@ static int count_rounds_of_full_node(uint32_t trouble_of_others)
 static void full_node_stands_only_after_those_with_room_have_failed(void **state)
 {
     (void)state;
-    assert_in_range(count_rounds_of_full_node(PAXOS_TROUBLE_NONE), 12, 20);
-    assert_in_range(count_rounds_of_full_node(PAXOS_TROUBLE_FULL), 1, 3);
+    assert_in_range(count_rounds_of_full_node(PAXOS_PROBLEM_NONE), 12, 20);
+    assert_in_range(count_rounds_of_full_node(PAXOS_PROBLEM_FULL), 1, 3);
 }
 
 /* Else it would lead and not take writes most of the time. */

@@ -48,7 +48,7 @@ static void it_neither_leads_nor_looks_fit_to(void **state)
     const struct paxos_message *reply =
         paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT_REPLY, 1);
     assert_int_equal(reply->heartbeat_reply.abstains, 1);
-    assert_int_equal(reply->heartbeat_reply.gated, 1);
+    assert_int_equal(reply->heartbeat_reply.recovering, 1);
     assert_false(election_is_eligible(rig.core));
     paxos_rig_fini(&rig);
 }
@@ -130,7 +130,7 @@ static int turn_of_halt(int faulty_from)
             struct paxos_message reply =
                 paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, &rig);
             reply.heartbeat_reply.abstains = turn >= faulty_from;
-            reply.heartbeat_reply.gated = turn >= faulty_from;
+            reply.heartbeat_reply.recovering = turn >= faulty_from;
             reply.heartbeat_reply.round = rig.core->election.round;
             paxos_rig_receive(&rig, &reply);
             if (rig.effects.halt == PAXOS_HALT_NONE) {
@@ -170,7 +170,7 @@ static void a_part_that_stalls_is_no_answer(void **state)
         for (uint32_t seat = 1; seat < 3; seat++) {
             struct paxos_message reply =
                 paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, &rig);
-            reply.heartbeat_reply.abstains = reply.heartbeat_reply.gated = 1;
+            reply.heartbeat_reply.abstains = reply.heartbeat_reply.recovering = 1;
             reply.heartbeat_reply.round = rig.core->election.round;
             paxos_rig_receive(&rig, &reply);
             reply.heartbeat_reply.round = PAXOS_ROUND_MARKER | rig.now_ms;

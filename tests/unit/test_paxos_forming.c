@@ -100,7 +100,7 @@ static void start_waits_until_all_have_the_config(void **state)
     assert_int_equal(paxos_config_of(rig.core)->started, 1);
     assert_int_equal(rig.view.role, PAXOS_FORMING); // until it is durable
     paxos_rig_persisted(&rig);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     paxos_rig_fini(&rig);
 }
 
@@ -209,7 +209,7 @@ static void nobody_votes_before_a_durable_start(void **state)
     assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_CONFIG);
     assert_int_equal(rig.view.role, PAXOS_FORMING);
     paxos_rig_persisted(&rig);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     paxos_rig_fini(&rig);
 }
 
@@ -262,11 +262,11 @@ static void directory_emptied_before_its_config_is_no_twin(void **state)
     message.hello.nonce = 777; // formatted anew: again the same boot
     paxos_rig_receive(&rig, &message);
     assert_int_equal(
-        paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 1)->hello_reply.twin_nonce, 0);
+        paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 1)->hello_reply.clone_nonce, 0);
     message.hello.nonce = 778; // and now two processes run on that one
     paxos_rig_receive(&rig, &message);
     assert_int_equal(
-        paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 1)->hello_reply.twin_nonce, 777);
+        paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 1)->hello_reply.clone_nonce, 777);
     paxos_rig_fini(&rig);
 }
 
@@ -278,8 +278,8 @@ static void twins_halt_before_they_have_a_config(void **state)
     struct paxos_message message = paxos_rig_hello_reply(&rig, 2);
     message.hello_reply.known_incarnation = (struct paxos_id){0};
     message.hello_reply.author_cluster_id = (struct paxos_id){0};
-    message.hello_reply.twin_nonce = 777;
-    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_TWIN);
+    message.hello_reply.clone_nonce = 777;
+    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_CLONE);
     paxos_rig_fini(&rig);
 }
 

@@ -14,7 +14,7 @@ static void make_gated(struct paxos_rig *rig, uint32_t member_count)
     paxos_rig_init(rig, 0, member_count);
     rig->recovered.promised = paxos_rig_ballot(4, 1);
     paxos_rig_start(rig);
-    assert_int_equal(rig->view.role, PAXOS_GATED);
+    assert_int_equal(rig->view.role, PAXOS_RECOVERING);
 }
 
 /* The twin that seat 1 is told of in the answer to its Hello, or 0. */
@@ -22,7 +22,7 @@ static uint64_t twin_told(const struct paxos_rig *rig)
 {
     const struct paxos_message *answer = paxos_rig_sent_now(rig, PAXOS_HELLO_REPLY, 1);
     assert_non_null(answer);
-    return answer->hello_reply.twin_nonce;
+    return answer->hello_reply.clone_nonce;
 }
 
 static void gate_opens_for_a_quorum_of_authors(void **state)
@@ -33,7 +33,7 @@ static void gate_opens_for_a_quorum_of_authors(void **state)
     struct paxos_message message = paxos_rig_hello_reply(&rig, 1);
     paxos_rig_receive(&rig, &message);
     paxos_rig_receive(&rig, &message); // one author counts once
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     message = paxos_rig_hello_reply(&rig, 3);
     paxos_rig_set_sender(&message, 1); // through a relay: the author counts
     paxos_rig_receive(&rig, &message);
@@ -55,7 +55,7 @@ static void answers_to_another_life_do_not_open_the_gate(void **state)
     message = paxos_rig_hello_reply(&rig, 1);
     message.hello_reply.about = 2;
     paxos_rig_receive(&rig, &message);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     paxos_rig_fini(&rig);
 }
 
@@ -76,7 +76,7 @@ static void strangers_do_not_open_the_gate(void **state)
     message = paxos_rig_hello_reply(&rig, 1);
     message.hello_reply.author = 77;
     paxos_rig_receive(&rig, &message);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     assert_int_equal(rig.effects.halt, PAXOS_HALT_NONE);
     paxos_rig_fini(&rig);
 }
@@ -209,7 +209,7 @@ static void a_guest_vouches_for_nobody(void **state)
     (void)state;
     struct paxos_rig rig;
     paxos_rig_init(&rig, 0, 3);
-    rig.recovered.config.is_guest = 1;
+    rig.recovered.config.is_joining = 1;
     rig.recovered.watermarks[1] = (struct paxos_watermark){.boot = 4, .block = 30};
     rig.settings.incarnation = paxos_rig_incarnation(6);
     paxos_rig_start(&rig);
@@ -253,8 +253,8 @@ static void a_later_member_can_show_a_rollback_or_a_twin(void **state)
     paxos_rig_fini(&rig);
 
     message = reply_of_later_member(&rig);
-    message.hello_reply.twin_nonce = 1;
-    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_TWIN);
+    message.hello_reply.clone_nonce = 1;
+    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_CLONE);
     paxos_rig_fini(&rig);
 }
 
@@ -264,7 +264,7 @@ static void a_later_member_neither_vouches_nor_is_asked(void **state)
     struct paxos_rig rig;
     struct paxos_message message = reply_of_later_member(&rig);
     paxos_rig_receive(&rig, &message);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     assert_int_equal(rig.view.heard_mask >> 4, 0);
     message.hello_reply.known_incarnation = paxos_rig_incarnation(6);
     paxos_rig_receive(&rig, &message);
@@ -282,7 +282,7 @@ static void a_peer_that_knows_another_member_of_the_own_seat_is_no_voucher(void 
     message.hello_reply.known_incarnation = paxos_rig_incarnation(6);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.effects.halt, PAXOS_HALT_NONE);
-    assert_int_equal(rig.view.role, PAXOS_GATED); // it vouches for nobody
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING); // it vouches for nobody
     paxos_rig_fini(&rig);
 }
 
@@ -323,13 +323,13 @@ static void node_that_hears_of_its_twin_halts(void **state)
     struct paxos_rig rig;
     paxos_rig_make(&rig);
     struct paxos_message message = paxos_rig_hello_reply(&rig, 1);
-    message.hello_reply.twin_nonce = 777;
+    message.hello_reply.clone_nonce = 777;
     message.hello_reply.seen.boot = rig.settings.boot;
-    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_TWIN);
+    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_CLONE);
     struct paxos_event tick = {.type = PAXOS_EVENT_TICK};
     rig.now_ms += 1000;
     paxos_rig_step(&rig, &tick);
-    assert_int_equal(rig.effects.halt, PAXOS_HALT_TWIN); // and stays so
+    assert_int_equal(rig.effects.halt, PAXOS_HALT_CLONE); // and stays so
     assert_int_equal(rig.effects.now_count, 0);
     paxos_rig_fini(&rig);
 }
@@ -456,7 +456,7 @@ static void adopted_directories_need_all_promises_until_they_synced(void **state
     paxos_rig_start(&rig);
     struct paxos_message message = paxos_rig_hello_reply(&rig, 1);
     paxos_rig_receive(&rig, &message);
-    assert_int_equal(rig.view.role, PAXOS_GATED); // one of two
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING); // one of two
     message = paxos_rig_hello_reply(&rig, 2);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.view.role, PAXOS_FOLLOWER);

@@ -104,7 +104,7 @@ static void only_voters_vouch_for_a_starting_node(void **state)
     paxos_rig_start(&rig);
     struct paxos_message message = paxos_rig_hello_reply(&rig, 3);
     paxos_rig_receive(&rig, &message);
-    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.role, PAXOS_RECOVERING);
     message = paxos_rig_hello_reply(&rig, 2);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.view.role, PAXOS_FOLLOWER);

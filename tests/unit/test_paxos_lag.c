@@ -85,7 +85,7 @@ static void a_peer_without_a_vote_or_with_a_larger_promise_does_not_count(void *
     follow_among(3);
     struct paxos_message gated = reply_of(LEADER, LENGTH);
     struct paxos_message ahead = reply_of(2, LENGTH);
-    gated.heartbeat_reply.gated = 1;
+    gated.heartbeat_reply.recovering = 1;
     ahead.heartbeat_reply.promised = paxos_rig_ballot(2, 2);
     assert_false(proves(gated));
     assert_false(proves(ahead));

@@ -215,7 +215,7 @@ static void a_log_that_grows_too_slowly_lags(void **state)
         core->peers[2].pace.grown_ms = core->now_ms;
         nodes_run(nodes, 1000);
     }
-    assert_int_equal(paxos_trouble_of(core, 2), PAXOS_TROUBLE_LAGGING);
+    assert_int_equal(paxos_problem_of(core, 2), PAXOS_PROBLEM_LAGGING);
     nodes_free(&nodes);
 }
 

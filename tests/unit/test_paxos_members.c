@@ -12,7 +12,7 @@
 static void make_guest(struct paxos_rig *rig)
 {
     paxos_rig_init(rig, GUEST_SEAT, 3);
-    rig->recovered.config.is_guest = 1;
+    rig->recovered.config.is_joining = 1;
     rig->settings.incarnation = guest_id(0);
     paxos_rig_start(rig);
 }
@@ -27,7 +27,7 @@ static void only_a_stale_directory_is_settled_by_another_start(void **state)
         assert_false(paxos_halt_is_stale(PERSONS[i]));
     }
     assert_true(paxos_halt_is_stale(PAXOS_HALT_AMNESIA));
-    assert_true(paxos_halt_is_stale(PAXOS_HALT_TWIN));
+    assert_true(paxos_halt_is_stale(PAXOS_HALT_CLONE));
     assert_true(paxos_halt_is_stale(PAXOS_HALT_REPLACED));
 }
 
@@ -42,7 +42,7 @@ static void a_guest_asks_to_be_named_and_says_no_hello(void **state)
         const struct paxos_message *sent =
             paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, seat);
         assert_non_null(sent);
-        assert_int_equal(sent->members.config.is_guest, 1);
+        assert_int_equal(sent->members.config.is_joining, 1);
         assert_int_equal(sent->members.asks, rig.settings.nonce);
         assert_true(is_same_id(sent->from_incarnation, guest_id(0)));
         assert_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, seat));
@@ -56,14 +56,14 @@ static void a_guest_answers_whoever_asks_it(void **state)
     struct paxos_rig rig;
     make_guest(&rig);
     struct paxos_message message = members_message(&rig, 0, &rig.recovered.config);
-    message.members.config.is_guest = 0;
+    message.members.config.is_joining = 0;
     message.members.asks = 55;
     paxos_rig_receive(&rig, &message);
     const struct paxos_message *sent = paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 0);
     assert_non_null(sent);
     assert_int_equal(sent->members.answers, 55);
     assert_int_equal(sent->members.asks, 0); // no ping-pong
-    assert_int_equal(sent->members.config.is_guest, 1);
+    assert_int_equal(sent->members.config.is_joining, 1);
     paxos_rig_fini(&rig);
 }
 
@@ -79,7 +79,7 @@ static struct paxos_config admitting_config(const struct paxos_rig *rig)
 static struct paxos_message hear_name(struct paxos_rig *rig, uint32_t round)
 {
     struct paxos_message message = changed_roster(rig, 0, round, admitting_config(rig));
-    message.roster.is_settled = 1;
+    message.config_message.is_settled = 1;
     paxos_rig_receive(rig, &message);
     message = paxos_rig_prepare(rig, paxos_rig_ballot(round, 0));
     paxos_rig_receive(rig, &message);
@@ -119,13 +119,13 @@ static void a_guest_becomes_a_member_with_the_sync_and_not_before(void **state)
     paxos_rig_receive(&rig, &message);
     paxos_rig_persisted(&rig);
     assert_null(paxos_rig_sent_now(&rig, PAXOS_ACCEPTED, 0));
-    assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
+    assert_int_equal(paxos_config_of(rig.core)->is_joining, 1);
 
     message = paxos_rig_sync(&rig, ballot, 2);
     message.accept_sync.config = admitting_config(&rig);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_SYNC);
-    assert_int_equal(paxos_config_of(rig.core)->is_guest, 0); // in that record
+    assert_int_equal(paxos_config_of(rig.core)->is_joining, 0); // in that record
     assert_true(paxos_rig_has_traced(&rig, PAXOS_TRACE_MEMBER));
     paxos_rig_persisted(&rig);
     assert_non_null(paxos_rig_sent_now(&rig, PAXOS_ACCEPTED, 0));
@@ -184,7 +184,7 @@ static void an_empty_directory_joins_if_a_person_says_so(void **state)
     paxos_rig_wait(&rig, 150);
     const struct paxos_message *sent = paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 0);
     assert_non_null(sent);
-    assert_int_equal(sent->members.config.is_guest, 1);
+    assert_int_equal(sent->members.config.is_joining, 1);
     assert_int_equal(sent->members.config.cluster_id.high, 0); // it has none
     paxos_rig_fini(&rig);
 }

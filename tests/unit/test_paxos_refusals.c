@@ -50,7 +50,7 @@ static void must_send_only_a_roster(struct paxos_rig *rig,
     paxos_rig_receive(rig, hello);
     assert_int_equal(rig->effects.persist.kind, PAXOS_PERSIST_NONE);
     assert_int_equal(rig->effects.now_count + rig->effects.after_sync_count, 1);
-    assert_non_null(paxos_rig_sent_now(rig, PAXOS_ROSTER, hello->from));
+    assert_non_null(paxos_rig_sent_now(rig, PAXOS_CONFIG, hello->from));
 }
 
 static void hello_in_the_name_of_nobody_is_not_answered(void **state)

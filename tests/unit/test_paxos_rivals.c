@@ -125,14 +125,14 @@ rival_is_called_a_clone_only_after_the_member_has_outlived_its_start(void **stat
 {
     (void)state;
     struct paxos_message reply = next_heartbeat_reply();
-    assert_int_equal(greet(LATER)->hello_reply.twin_nonce, 0);
+    assert_int_equal(greet(LATER)->hello_reply.clone_nonce, 0);
     paxos_rig_receive(&rig, &reply); // the member may have sent it before it moved
-    assert_int_equal(greet(LATER)->hello_reply.twin_nonce, 0);
+    assert_int_equal(greet(LATER)->hello_reply.clone_nonce, 0);
     assert_false(paxos_member_of(rig.core, 1).has_clone);
     reply = next_heartbeat_reply();
     paxos_rig_receive(&rig, &reply);
     const struct paxos_message *told = greet(LATER);
-    assert_int_not_equal(told->hello_reply.twin_nonce, 0);
+    assert_int_not_equal(told->hello_reply.clone_nonce, 0);
     assert_true(paxos_is_reply(told));
     assert_true(paxos_member_of(rig.core, 1).has_clone);
 }
@@ -158,9 +158,9 @@ static void reply_to_an_earlier_process_shows_no_clone(void **state)
     struct paxos_message late = restart_beside_rival(0x1111111111111111);
     struct paxos_message fresh = restart_beside_rival(0x2222222222222222);
     paxos_rig_receive(&rig, &late);
-    assert_int_equal(greet(LATER)->hello_reply.twin_nonce, 0);
+    assert_int_equal(greet(LATER)->hello_reply.clone_nonce, 0);
     paxos_rig_receive(&rig, &fresh);
-    assert_int_not_equal(greet(LATER)->hello_reply.twin_nonce, 0);
+    assert_int_not_equal(greet(LATER)->hello_reply.clone_nonce, 0);
 }
 
 static uint32_t hear_of_twin(bool has_moved, bool is_open)
@@ -173,7 +173,7 @@ static uint32_t hear_of_twin(bool has_moved, bool is_open)
         paxos_rig_open_gate(&rig);
     }
     struct paxos_message reply = paxos_rig_hello_reply(&rig, 1);
-    reply.hello_reply.twin_nonce = NONCE;
+    reply.hello_reply.clone_nonce = NONCE;
     reply.hello_reply.seen.boot = rig.settings.boot + 1;
     paxos_rig_receive(&rig, &reply);
     assert_true(paxos_member_of(rig.core, 0).has_clone);
@@ -184,15 +184,15 @@ static void member_that_votes_at_its_old_address_yields_to_no_twin(void **state)
 {
     (void)state;
     assert_int_equal(hear_of_twin(false, true), PAXOS_HALT_NONE);
-    assert_int_equal(hear_of_twin(false, false), PAXOS_HALT_TWIN);
-    assert_int_equal(hear_of_twin(true, true), PAXOS_HALT_TWIN);
+    assert_int_equal(hear_of_twin(false, false), PAXOS_HALT_CLONE);
+    assert_int_equal(hear_of_twin(true, true), PAXOS_HALT_CLONE);
 }
 
 /* A settled Config of a later ballot, in which the sender has replaced seat 0. */
 static struct paxos_message removal(uint32_t from)
 {
-    struct paxos_message message = paxos_rig_message(PAXOS_ROSTER, from, &rig);
-    struct paxos_config *config = &message.roster.config;
+    struct paxos_message message = paxos_rig_message(PAXOS_CONFIG, from, &rig);
+    struct paxos_config *config = &message.config_message.config;
     *config = *paxos_config_of(rig.core);
     for (uint32_t seat = 0; seat < 3; seat++) {
         config->founders ^=
@@ -202,7 +202,7 @@ static struct paxos_message removal(uint32_t from)
     config->generation = 3;
     config->incarnation[0] = paxos_rig_incarnation(6);
     message.ballot = paxos_rig_ballot(40, 1);
-    message.roster.is_settled = 1;
+    message.config_message.is_settled = 1;
     return message;
 }
 
@@ -221,7 +221,7 @@ static void config_of_a_stranger_counts_only_without_a_quorum(void **state)
 {
     (void)state;
     struct paxos_message message = removal(2);
-    message.from_incarnation = message.roster.config.incarnation[2] =
+    message.from_incarnation = message.config_message.config.incarnation[2] =
         paxos_rig_incarnation(5);
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.effects.halt, PAXOS_HALT_NONE);
@@ -246,7 +246,7 @@ static bool fetches_from_learner(uint32_t abstains)
         struct paxos_message reply = next_heartbeat_reply();
         fetches = paxos_rig_sent_now(&rig, PAXOS_FETCH, 1) != NULL;
         reply.heartbeat_reply.durable = reply.heartbeat_reply.decided = 7;
-        reply.heartbeat_reply.gated = reply.heartbeat_reply.abstains = abstains;
+        reply.heartbeat_reply.recovering = reply.heartbeat_reply.abstains = abstains;
         paxos_rig_receive(&rig, &reply);
     }
     return fetches;

@@ -86,7 +86,7 @@ static void begin(struct world *world, uint64_t trip_ms)
 static uint64_t run_until_leaderless(struct world *world)
 {
     uint64_t ms = 0;
-    for (; world->rig.view.leader_seat == LEADER && ms < 10000; ms++) {
+    for (; world->rig.view.leader_index == LEADER && ms < 10000; ms++) {
         run(world, 1);
     }
     return ms;

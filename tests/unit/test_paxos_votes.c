@@ -39,7 +39,7 @@ static void lead(struct paxos_rig *rig)
 static void propose_for(struct paxos_rig *rig, uint32_t seat)
 {
     struct paxos_event event = {.type = PAXOS_EVENT_PROPOSE,
-                                .waiting_seats = 1u << seat,
+                                .waiting_members = 1u << seat,
                                 .entry = paxos_rig_entry(0, rig->view.length + 1)};
     paxos_rig_step(rig, &event);
 }

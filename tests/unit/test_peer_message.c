@@ -259,8 +259,8 @@ static void pack_frame_again(struct cs_buffer *out)
 {
     switch ((enum wire_kind)frame.kind) {
     case WIRE_CORE:
-        if (frame.core.type == PAXOS_ROSTER) {
-            wire_pack_roster(out, &frame.core, frame.cards);
+        if (frame.core.type == PAXOS_CONFIG) {
+            wire_pack_config_message(out, &frame.core, frame.infos);
         } else {
             wire_pack_core(out, &frame.core, frame.entries, frame.payloads);
         }

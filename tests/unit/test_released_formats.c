@@ -117,7 +117,9 @@ static void raise_level(uint32_t level)
 
 static void apply(const char *name, enum cs_status status, struct command command)
 {
-    const struct command_origin origin = {.seat = 2, .boot = 3, .request_id = 500};
+    const struct command_origin origin = {.member_index = 2,
+                                          .boot = 3,
+                                          .request_id = 500};
     struct cs_buffer packed = {0};
     struct batch_builder batch = {0};
     command_pack(&packed, &command);

@@ -44,7 +44,7 @@ static uint64_t count_together_ms(uint32_t mask, uint64_t bytes_per_ms, uint64_t
         uint32_t busy_count = 0;
         for (uint32_t seat = 0; seat < SEATS; seat++) {
             const struct chores_facts facts = {
-                .seat = seat,
+                .member_index = seat,
                 .voters = mask,
                 .log_time_ms = ms + (uint64_t)(SEATS - seat) * LAG_MS};
             busy_count +=
@@ -74,7 +74,7 @@ static void one_voter_at_a_time_may_begin_a_snapshot(void **state)
     for (uint64_t ms = 0; ms < 3000; ms++) {
         uint32_t mask = 0;
         for (uint32_t seat = 0; seat < 3; seat++) {
-            struct chores_facts facts = {.seat = seat,
+            struct chores_facts facts = {.member_index = seat,
                                          .voters = 0x07,
                                          .log_time_ms = ms,
                                          .peer_saving_ms = UINT64_MAX};

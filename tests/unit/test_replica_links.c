@@ -51,7 +51,7 @@ static void a_follower_refuses_while_heartbeats_pass_but_no_entries(void **state
     nodes_run(rig.nodes, 2500); // the link may just be slow
     assert_null(nodes_answer_to(rig.nodes, get));
     assert_int_equal(await(get, 1200), CS_NO_LEADER);
-    assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_seat,
+    assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_index,
                      rig.leader);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
 }
@@ -142,7 +142,7 @@ static void another_leader_gets_a_wait_of_its_own(void **state)
     assert_int_equal(await(send_to(rig.leader, transfer), 1000), CS_OK);
     nodes_run(rig.nodes, 300);
     rig.leader = rig.other;
-    assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_seat,
+    assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_index,
                      rig.leader);
     assert_false(is_cut_off_by_a_flap());
     assert_null(nodes_answer_to(rig.nodes, lost));

@@ -44,7 +44,7 @@ static bool watch(void *context, const struct nodes_frame *queued)
         tap.hello_reply = frame.core;
     }
     tap.counts[frame.core.type]++;
-    if (frame.core.type == PAXOS_ROSTER) {
+    if (frame.core.type == PAXOS_CONFIG) {
         tap.rosters[queued->from] = frame.core;
     }
     return true;
@@ -81,8 +81,8 @@ static void await_members(uint32_t seat, uint32_t members, uint32_t voters)
     const struct paxos_view *view = replica_view(at(seat));
     for (int i = 0; i < 2 * SILENT_MS; i++) {
         if (view->members == members && view->voters == voters &&
-            view->leader_seat != NO_SEAT &&
-            paxos_config_of(replica_core(at(seat)))->is_guest == 0) {
+            view->leader_index != NO_MEMBER &&
+            paxos_config_of(replica_core(at(seat)))->is_joining == 0) {
             nodes_run(nodes, 300);
             return;
         }
@@ -101,7 +101,7 @@ static uint32_t change(uint32_t seat, uint32_t kind, const char *name)
 {
     static uint64_t last_id;
     const struct paxos_change request = {.id = ++last_id,
-                                         .name = card_name_digest(name),
+                                         .name = member_name_digest(name),
                                          .kind = kind};
     static uint32_t verdict;
     verdict = PAXOS_VERDICT_NONE;
@@ -126,7 +126,7 @@ static void founders_raise_the_level_and_store_their_addresses(void **state)
     for (uint32_t seat = 0; seat < 3; seat++) {
         assert_int_equal(kv_level(at(seat)->kv), LEVEL_OWN);
         assert_in_range(nodes->node[seat].books_stored, 1, 3);
-        assert_int_equal(replica_card(at(seat), (seat + 1) % 3)->boot, 1);
+        assert_int_equal(replica_member_info(at(seat), (seat + 1) % 3)->boot, 1);
     }
 }
 
@@ -159,12 +159,12 @@ static void one_node_grows_to_three_and_shrinks_with_a_gap(void **state)
 }
 
 /* Seat 0 gets the last ROSTER of seat 1 again, with this card alone. */
-static void show_card(const struct card *card)
+static void show_card(const struct member_info *card)
 {
     struct cs_buffer cards = {0};
     struct cs_buffer bytes = {0};
-    card_pack(&cards, card);
-    wire_pack_roster(&bytes, &tap.rosters[1], view_of_buffer(&cards));
+    member_info_pack(&cards, card);
+    wire_pack_config_message(&bytes, &tap.rosters[1], view_of_buffer(&cards));
     nodes_deliver(nodes, 0, view_of_buffer(&bytes));
     buffer_fini(&cards);
     buffer_fini(&bytes);
@@ -187,7 +187,7 @@ static void route_follows_only_a_newer_card_of_the_member(void **state)
     (void)nodes_run_until_led(nodes);
     nodes_run(nodes, 1100);
     const char *route = nodes->node[0].routes[2];
-    struct card card = *replica_card(at(0), 2);
+    struct member_info card = *replica_member_info(at(0), 2);
     uint32_t stored = nodes->node[0].books_stored;
     (void)snprintf(card.peer, sizeof card.peer, "moved");
     show_card(&card); // it is not newer
@@ -212,20 +212,21 @@ static void route_follows_only_a_newer_card_of_the_member(void **state)
 }
 
 /* A later process of the seat calls seat 0. `stopped`: its card of a run that it ended cleanly. */
-static void call_from(uint32_t seat, const char *address, const struct card *stopped)
+static void
+call_from(uint32_t seat, const char *address, const struct member_info *stopped)
 {
     struct paxos_message roster = tap.rosters[seat];
-    struct card card = *replica_card(at(0), seat);
+    struct member_info card = *replica_member_info(at(0), seat);
     struct cs_buffer cards = {0};
     struct cs_buffer bytes = {0};
     (void)snprintf(card.peer, sizeof card.peer, "%s", address);
     roster.boot = card.boot += 1 + strlen(address);
-    roster.roster.answering = roster.roster.is_reply = 0;
-    card_pack(&cards, &card);
+    roster.config_message.answering = roster.config_message.is_reply = 0;
+    member_info_pack(&cards, &card);
     if (stopped != NULL) {
-        card_pack(&cards, stopped);
+        member_info_pack(&cards, stopped);
     }
-    wire_pack_roster(&bytes, &roster, view_of_buffer(&cards));
+    wire_pack_config_message(&bytes, &roster, view_of_buffer(&cards));
     nodes_deliver(nodes, 0, view_of_buffer(&bytes));
     buffer_fini(&cards);
     buffer_fini(&bytes);
@@ -236,20 +237,20 @@ static void address_of_the_settings_stays_until_the_node_moves(void **state)
     (void)state;
     begin(3);
     for (uint32_t seat = 1; seat < 3; seat++) { // "n2" and "n3" stand for relays
-        struct card *own = &at(seat)->members.book.cards[seat];
+        struct member_info *own = &at(seat)->members.address_book.infos[seat];
         (void)snprintf(own->peer, sizeof own->peer, "inner");
         own->has_joined = seat == 2;
     }
     nodes_run(nodes, 1100);
-    assert_string_equal(replica_card(at(0), 1)->peer, "inner");
+    assert_string_equal(replica_member_info(at(0), 1)->peer, "inner");
     assert_string_equal(nodes->node[0].routes[1], "n2");
     assert_string_equal(nodes->node[0].routes[2], "inner");
     fall_silent(1u << 1);
     call_from(1, "inner", NULL);
     assert_string_equal(nodes->node[0].routes[1], "n2");
-    call_from(1, "moved", replica_card(at(0), 1));
+    call_from(1, "moved", replica_member_info(at(0), 1));
     assert_string_equal(nodes->node[0].routes[1], "moved");
-    assert_string_equal(replica_book(at(0))->listed[1], "n2");
+    assert_string_equal(replica_address_book(at(0))->listed[1], "n2");
 }
 
 static const char *begin_with_cards(void)
@@ -294,7 +295,7 @@ static void silent_quorum_moves_only_after_a_clean_stop(void **state)
 {
     (void)state;
     const char *route = begin_with_cards();
-    struct card last = *replica_card(at(0), 2);
+    struct member_info last = *replica_member_info(at(0), 2);
     fall_silent(1u << 1 | 1u << 2);
     for (int i = 0; i < 3; i++) {
         call_from(2, "clone", NULL);
@@ -312,7 +313,8 @@ static void silent_quorum_moves_only_after_a_clean_stop(void **state)
 
 /* ---- the search (G9) ---- */
 
-static bool is_called_back(uint32_t seat, const char *address, const struct card *stopped)
+static bool
+is_called_back(uint32_t seat, const char *address, const struct member_info *stopped)
 {
     call_from(seat, address, stopped);
     return replica_last_sender(at(0)).may_be_dialed;
@@ -332,7 +334,7 @@ static void only_the_member_is_called_back_while_it_is_heard(void **state)
 {
     (void)state;
     (void)begin_with_cards();
-    const struct card last = *replica_card(at(0), 2);
+    const struct member_info last = *replica_member_info(at(0), 2);
     struct paxos_message roster = tap.rosters[2];
     assert_false(show(&roster).may_be_dialed); // it responds where it is dialed
     assert_false(is_called_back(2, "n3", &last));
@@ -340,7 +342,7 @@ static void only_the_member_is_called_back_while_it_is_heard(void **state)
     nodes_run(nodes, (uint64_t)2 * SILENT_MS);
     assert_false(is_called_back(2, "n3", &last)); // a clone: seat 1 relays the member
     assert_true(show(&roster).may_be_dialed);
-    assert_int_equal(replica_last_sender(at(0)).seat, 2);
+    assert_int_equal(replica_last_sender(at(0)).member_index, 2);
     roster.cluster_id.low++;
     assert_false(show(&roster).may_be_dialed);
     roster.cluster_id.low--;
@@ -352,7 +354,7 @@ static void rival_is_called_back_only_on_the_grounds_of_a_move(void **state)
 {
     (void)state;
     (void)begin_with_cards();
-    const struct card last = *replica_card(at(0), 2);
+    const struct member_info last = *replica_member_info(at(0), 2);
     fall_silent(1u << 2);
     assert_true(is_called_back(2, "n3", NULL));
     fall_silent(1u << 1);
@@ -402,7 +404,7 @@ static void applicant_that_is_not_reached_leaves_no_trace(void **state)
     begin(1);
     (void)nodes_run_until_led(nodes);
     nodes_join(nodes, 1, 1);
-    struct card *own = &at(1)->members.book.cards[1];
+    struct member_info *own = &at(1)->members.address_book.infos[1];
     (void)snprintf(own->peer, sizeof own->peer, "mistyped");
     nodes_run(nodes, 1000);
     assert_string_equal(nodes->node[0].routes[1], "mistyped");
@@ -411,7 +413,7 @@ static void applicant_that_is_not_reached_leaves_no_trace(void **state)
     nodes_run(nodes, (uint64_t)2 * SILENT_MS);
     assert_int_equal(replica_view(at(0))->members, 0x1);
     assert_string_equal(nodes->node[0].routes[1], "");
-    assert_string_equal(replica_book(at(0))->dialed[1], "");
+    assert_string_equal(replica_address_book(at(0))->dialed[1], "");
     assert_int_equal(nodes->node[0].books_stored, 1);
 }
 
@@ -421,13 +423,13 @@ static void new_member_never_has_the_name_of_its_predecessor(void **state)
     begin(3);
     (void)nodes_run_until_led(nodes);
     for (uint32_t seat = 0; seat < 3; seat++) {
-        address_book_list(&at(seat)->members.book, 3, "removed", "there");
+        address_book_list(&at(seat)->members.address_book, 3, "removed", "there");
     }
     nodes_join(nodes, 3, 1);
     await_members(3, 0xf, 0xf); // the nodes check the name in each trace
     assert_int_equal(nodes->trace_counts[PAXOS_TRACE_ADMITTED], 3);
-    assert_string_equal(replica_book(at(1))->dialed[3], "n4");
-    assert_string_equal(replica_book(at(1))->listed[3], "");
+    assert_string_equal(replica_address_book(at(1))->dialed[3], "n4");
+    assert_string_equal(replica_address_book(at(1))->listed[3], "");
 }
 
 static void small_node_without_a_vote_stops_no_write(void **state)
@@ -512,11 +514,11 @@ static void an_empty_node_keeps_its_addresses_when_a_cluster_ends(void **state)
     nodes_run(nodes, 10);
     nodes_join(nodes, 2, 1);
     nodes_run(nodes, 10);
-    roster.roster.config.generation = 1;
-    roster.roster.config.name[0] = card_name_digest("n2");
-    roster.roster.config.name[1] = card_name_digest("n1");
+    roster.config_message.config.generation = 1;
+    roster.config_message.config.name[0] = member_name_digest("n2");
+    roster.config_message.config.name[1] = member_name_digest("n1");
     struct cs_buffer bytes = {0};
-    wire_pack_roster(&bytes, &roster, view_of_text(""));
+    wire_pack_config_message(&bytes, &roster, view_of_text(""));
     nodes_deliver(nodes, 2, view_of_buffer(&bytes));
     buffer_fini(&bytes);
     assert_string_equal(nodes->node[2].routes[0], "n2");

@@ -22,8 +22,8 @@ static int set_up(void **state)
     nodes_run(fixture.nodes, 1000);
     fixture.replica = fixture.nodes->node[0].replica;
     fixture.replica->settings.expects_returning = true;
-    fixture.call = (struct paxos_message){.type = PAXOS_ROSTER};
-    struct paxos_config *config = &fixture.call.roster.config;
+    fixture.call = (struct paxos_message){.type = PAXOS_CONFIG};
+    struct paxos_config *config = &fixture.call.config_message.config;
     *config = *paxos_config_of(fixture.replica->core);
     config->cluster_id.low++;
     config->generation = 2;
@@ -88,14 +88,15 @@ static void a_node_that_expects_no_old_members_admits_the_call(void **state)
 static void a_later_config_of_the_same_cluster_proves_a_rollback(void **state)
 {
     struct fixture *fixture = *state;
-    fixture->call.roster.config.cluster_id.low--;
+    fixture->call.config_message.config.cluster_id.low--;
     assert_true(is_admitted(fixture));
 }
 
 static void the_call_of_a_cluster_with_another_voter_is_admitted(void **state)
 {
     struct fixture *fixture = *state;
-    fixture->call.roster.config.learners = fixture->call.roster.config.replicas = 0;
+    fixture->call.config_message.config.learners =
+        fixture->call.config_message.config.replicas = 0;
     assert_true(is_admitted(fixture));
 }
 

@@ -45,12 +45,12 @@ static int end(void **state)
 
 static struct address_book *book_of(uint32_t seat)
 {
-    return &nodes->node[seat].replica->members.book;
+    return &nodes->node[seat].replica->members.address_book;
 }
 
 static void set_address(char *address, const char *text)
 {
-    (void)snprintf(address, CARD_ADDRESS_BYTES, "%s", text);
+    (void)snprintf(address, MEMBER_ADDRESS_BYTES, "%s", text);
 }
 
 /* The next two watch the route from seat 0 to seat 2, which listens at "n3". */
@@ -101,8 +101,8 @@ static void stated_address_stands_in_for_an_outdated_setting(void **state)
 static void relay_is_not_bypassed_when_a_partition_heals(void **state)
 {
     (void)state;
-    set_address(book_of(2)->cards[2].peer, "inner");
-    set_address(book_of(0)->cards[2].peer, "inner");
+    set_address(book_of(2)->infos[2].peer, "inner");
+    set_address(book_of(0)->infos[2].peer, "inner");
     lost_types = UINT32_MAX;
     assert_route_stays("n3", LONG_MS);
     lost_types = 1u << PAXOS_HEARTBEAT_REPLY; // one direction connects first
@@ -125,7 +125,7 @@ static void trial_of_an_address_outlasts_a_restart_of_its_member(void **state)
 {
     (void)state;
     lost_types = UINT32_MAX;
-    set_address(book_of(0)->cards[2].peer, "former");
+    set_address(book_of(0)->infos[2].peer, "former");
     set_address(book_of(0)->dialed[2], "former");
     await_route("former");
     nodes_run(nodes, 2000);
@@ -179,10 +179,10 @@ static void removed_voter_does_not_take_the_other_one_for_a_copy(void **state)
     order_at_n3(OP_LEADER, "n3");
     order_at_n3(OP_MEMBER_REMOVE, "n2");
     // n1 learns late, as it does from a node with a slow disk.
-    lost_types = 1u << PAXOS_ROSTER;
+    lost_types = 1u << PAXOS_CONFIG;
     order_at_n3(OP_MEMBER_REMOVE, "n1");
     nodes_run(nodes, 2000); // n3 replies to its former member for a few seconds
-    assert_true(paxos_sight_of(replica_core(nodes->node[0].replica), 2).is_guest);
+    assert_true(paxos_peer_status_of(replica_core(nodes->node[0].replica), 2).is_joining);
     if (advice_add(nodes->node[0].replica, &advice)) {
         fail_msg("%s", advice.text);
     }

@@ -92,7 +92,7 @@ static void a_restored_cluster_may_admit_it(void **state)
 {
     (void)state;
     struct rejoin rejoin = {.is_applying = true, .former = OTHER};
-    struct paxos_message message = {.type = PAXOS_ROSTER};
+    struct paxos_message message = {.type = PAXOS_CONFIG};
     const uint64_t jumps[] = {0, ORIGIN_JUMP_BY_CLOCK};
     for (size_t i = 0; i < sizeof jumps / sizeof *jumps; i++) {
         message.cluster_id = restored_id(jumps[i]);
@@ -107,13 +107,13 @@ is_superseded_by(struct paxos_id id, uint32_t name_count, bool is_reply, uint64_
     const struct paxos_core *core = nodes->node[0].replica->core;
     struct rejoin rejoin = {0};
     struct paxos_message message = {
-        .type = PAXOS_ROSTER,
-        .roster = {
+        .type = PAXOS_CONFIG,
+        .config_message = {
             .config = {.cluster_id = id, .member_count = name_count, .generation = 1},
             .is_settled = 1,
             .is_reply = is_reply}};
     for (uint32_t seat = 0; seat < name_count; seat++) {
-        message.roster.config.name[seat] = paxos_route_of(core, seat + 1).name;
+        message.config_message.config.name[seat] = paxos_route_of(core, seat + 1).name;
     }
     for (uint64_t now_ms = 0; now_ms <= ms; now_ms += 1000) {
         assert_true(rejoin_admits(&rejoin, core, &message, now_ms));

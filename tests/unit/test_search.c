@@ -15,9 +15,9 @@ static void other_nodes_are_asked_in_turn(void **state)
     struct search search = {0};
     for (int i = 0; i < 2; i++) {
         assert_true(search_next(&search, PEERS, 0, 0, 1000));
-        assert_int_equal(search.seat, 2);
+        assert_int_equal(search.member_index, 2);
         assert_true(search_next(&search, PEERS, 0, 0, 1000));
-        assert_int_equal(search.seat, 0);
+        assert_int_equal(search.member_index, 0);
     }
 }
 
@@ -26,9 +26,9 @@ static void skipped_nodes_are_left_out_unless_nobody_would_be_left(void **state)
     (void)state;
     struct search search = {0};
     assert_true(search_next(&search, PEERS, 0, THIRD, 1000));
-    assert_int_equal(search.seat, 0);
+    assert_int_equal(search.member_index, 0);
     assert_true(search_next(&search, PEERS, FIRST, FIRST | THIRD, 1000));
-    assert_int_equal(search.seat, 2);
+    assert_int_equal(search.member_index, 2);
 }
 
 static void search_fails_after_three_sweeps_and_a_while(void **state)

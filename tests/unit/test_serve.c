@@ -16,7 +16,7 @@
 enum { WRITES = 150 };
 
 struct tap {
-    uint32_t cut_seat; // nothing comes from or to it; NO_SEAT: all is well
+    uint32_t cut_seat; // nothing comes from or to it; NO_MEMBER: all is well
     uint32_t entries;  // ENTRIES seen with slots in them
     cs_slot first;     // of the newest of them
     cs_slot last;
@@ -74,7 +74,7 @@ static void what_was_undecided_when_read_is_not_called_decided(void **state)
 {
     (void)state;
     struct nodes *nodes = nodes_new(3);
-    struct tap tap = {.cut_seat = NO_SEAT};
+    struct tap tap = {.cut_seat = NO_MEMBER};
     uint32_t server = nodes_run_until_led(nodes);
     for (int i = 0; i < WRITES; i++) {
         (void)nodes_await(nodes, nodes_put(nodes, server, "k", "v"), 1000);
@@ -104,7 +104,7 @@ static void what_was_undecided_when_read_is_not_called_decided(void **state)
     node->log[last].payload = (struct cs_buffer){0};
     // Meanwhile the others decide another one there, and it learns of that.
     nodes_run(nodes, 1000);
-    tap.cut_seat = NO_SEAT;
+    tap.cut_seat = NO_MEMBER;
     nodes_run(nodes, 1000);
     assert_true(replica_view(node->replica)->decided >= last);
     assert_memory_not_equal(&node->log[last].entry.digest, &kept.digest,

@@ -66,7 +66,7 @@ static void strangers_cannot_crowd_users_out_of_the_table(void **state)
         usage_add_denial(usage, &(struct identity){0}, &request);
     }
     expect_report("\"callers\":[{\"caller\":\"others\"");
-    const struct identity user = {.user = 99, .sight = SEES_REVISION};
+    const struct identity user = {.user = 99, .visibility = SEES_REVISION};
     assert_int_not_equal(usage_add_request(usage, &user, &request), USAGE_OTHERS);
     nodes_run(secure.nodes, 3ULL * USAGE_PERIOD_MS);
     assert_int_equal(usage->count, 0);

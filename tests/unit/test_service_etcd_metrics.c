@@ -138,7 +138,7 @@ static uint32_t troubles_of(uint32_t seat)
     const struct nodes_answer *answer =
         nodes_answer_to(nodes, submit(seat, (struct operation){.number = OP_CLUSTER}));
     assert_true(cluster_report_unpack(answer->reply.result.value, &report));
-    return report.troubles & (TROUBLE_FULL | TROUBLE_NO_VOTE | TROUBLE_JOINING);
+    return report.problems & (PROBLEM_FULL | PROBLEM_NO_VOTE | PROBLEM_JOINING);
 }
 
 static void health_checks_learn_of_replicas_and_of_the_quota(void **state)
@@ -146,10 +146,10 @@ static void health_checks_learn_of_replicas_and_of_the_quota(void **state)
     (void)state;
     run(leader, (struct operation){.number = OP_MEMBER_DEMOTE,
                                    .key = view_of_text(NAMES[third])});
-    assert_int_equal(troubles_of(third), TROUBLE_NO_VOTE);
+    assert_int_equal(troubles_of(third), PROBLEM_NO_VOTE);
     assert_int_equal(troubles_of(leader), 0);
     nodes->node[leader].replica->reports.limits[leader].bytes_max = 1;
-    assert_int_equal(troubles_of(leader), TROUBLE_FULL);
+    assert_int_equal(troubles_of(leader), PROBLEM_FULL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

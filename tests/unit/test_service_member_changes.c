@@ -190,7 +190,8 @@ static void the_loss_of_the_quorum_ends_all_requests(void **state)
 static bool hides_n3_once_formed(void *context, const struct nodes_frame *frame)
 {
     (void)context;
-    bool has_formed = replica_view(nodes->node[frame->from].replica)->role > PAXOS_GATED;
+    bool has_formed =
+        replica_view(nodes->node[frame->from].replica)->role > PAXOS_RECOVERING;
     return !has_formed || (frame->from != 2 && frame->to != 2);
 }
 

@@ -188,7 +188,7 @@ static void a_lagging_node_takes_no_order_of_a_removed_admin(void **state)
     nodes_run(secure.nodes, 500);
     const struct paxos_view *view =
         replica_view(secure.nodes->node[secure.leader].replica);
-    assert_int_equal(view->leader_seat, secure.leader);
+    assert_int_equal(view->leader_index, secure.leader);
     assert_int_equal(view->voters, 7);
     secure_expect(secure_request("web", OP_PUT, "web/k"), CS_CREATED, ""); // no brake
 }
@@ -240,7 +240,7 @@ static void a_removal_stops_the_orders_that_wait(void **state)
     nodes_run(secure.nodes, 500);
     const struct paxos_view *view =
         replica_view(secure.nodes->node[secure.leader].replica);
-    assert_int_equal(view->leader_seat, secure.leader);
+    assert_int_equal(view->leader_index, secure.leader);
     assert_int_equal(view->voters, 7);
 }
 

@@ -11,7 +11,7 @@
 
 static struct settings settings;
 static struct member_index_sources sources;
-static struct seating seating;
+static struct member_layout seating;
 
 /* A file with a node for each letter; the capital one starts. Node a has peer port 97. */
 static void list(const char *letters)
@@ -46,11 +46,11 @@ static void make_directory(const char *letters, uint32_t generation)
         }
         config->node[seat] = seat + 1;
         config->incarnation[seat] = (struct paxos_id){7, seat + 1};
-        config->name[seat] = generation > 0 ? card_name_digest(name) : 0;
+        config->name[seat] = generation > 0 ? member_name_digest(name) : 0;
         address_book_list(&sources.stored, seat, name, "tcp://stored:1");
-        sources.stored.cards[seat].boot = 1;
+        sources.stored.infos[seat].boot = 1;
         if (name[0] != letters[seat]) {
-            sources.stored.own_seat = seat;
+            sources.stored.own_index = seat;
             sources.incarnation = config->incarnation[seat];
         }
     }
@@ -62,10 +62,11 @@ static void assert_seated(const char *letters)
     char seen[PAXOS_MEMBERS_MAX + 1] = "";
     assert_true(member_index_choose(&sources, &seating));
     for (uint32_t seat = 0; seat < seating.member_count; seat++) {
-        const char *name = seating.book.cards[seat].name;
-        assert_true(name[0] == '\0' || seating.names[seat] == card_name_digest(name));
+        const char *name = seating.address_book.infos[seat].name;
+        assert_true(name[0] == '\0' || seating.names[seat] == member_name_digest(name));
         const char *shown = seating.names[seat] == 0 ? "-" : name[0] == '\0' ? "?" : name;
-        seen[seat] = (char)(seat == seating.book.own_seat ? shown[0] - ' ' : shown[0]);
+        seen[seat] =
+            (char)(seat == seating.address_book.own_index ? shown[0] - ' ' : shown[0]);
     }
     assert_string_equal(seen, letters);
 }
@@ -102,16 +103,16 @@ static void a_member_has_the_seat_of_its_name(void **state)
     list("aBz");
     make_directory("c-aB", 4);
     assert_seated("c-aB");
-    assert_string_equal(seating.book.dialed[2], "tcp://stored:1");
+    assert_string_equal(seating.address_book.dialed[2], "tcp://stored:1");
     memcpy(settings.nodes[0].peer_advertise, "tcp://edited:1", sizeof "tcp://edited:1");
     assert_seated("c-aB");
-    assert_string_equal(seating.book.dialed[2], "tcp://edited:1");
-    assert_string_equal(seating.book.dialed[0], "tcp://stored:1");
+    assert_string_equal(seating.address_book.dialed[2], "tcp://edited:1");
+    assert_string_equal(seating.address_book.dialed[0], "tcp://stored:1");
     sources.stored = (struct address_book){0};
     assert_seated("?-aB");
     list("Ab");
     assert_false(member_index_choose(&sources, &seating));
-    sources.config.is_guest = 1; // a copy, which must not take the seat of another name
+    sources.config.is_joining = 1; // a copy, which must not take the seat of another name
     list("abZ");
     assert_false(member_index_choose(&sources, &seating));
 }
@@ -124,10 +125,10 @@ static void a_learner_moves_to_the_seat_that_it_is_told(void **state)
     const struct paxos_config heard = sources.config;
     sources = (struct member_index_sources){.settings = &settings};
     assert_seated("Abc");
-    member_index_move(&seating.book, &heard, 1, &sources.told);
-    sources.is_reseated = true;
+    member_index_move(&seating.address_book, &heard, 1, &sources.told);
+    sources.has_new_index = true;
     assert_seated("cAb");
-    assert_string_equal(seating.book.dialed[0], "tcp://h:99");
+    assert_string_equal(seating.address_book.dialed[0], "tcp://h:99");
 }
 
 /* ---- --join=URL ---- */
@@ -140,11 +141,11 @@ static enum fetch_outcome hear(const char *status, const char *body)
     char response[2048];
     (void)snprintf(response, sizeof response, "HTTP/1.1 %s\r\nA: b\r\n\r\n%s", status,
                    body);
-    const struct card own = member_index_own_card(&settings);
+    const struct member_info own = member_index_own_info(&settings);
     struct fetch_response parsed = fetch_parse(view_of_text(response));
     enum fetch_outcome outcome = join_read_listing(&parsed, &listing, &why);
     json_decref(parsed.body);
-    return outcome == FETCH_OK ? join_take_seat(&own, &listing, &why) : outcome;
+    return outcome == FETCH_OK ? join_take_index(&own, &listing, &why) : outcome;
 }
 
 #define MEMBERS(list) "{\"level\":5,\"later\":[{}],\"members\":[" list "]}"
@@ -160,12 +161,13 @@ static void an_interrupted_join_never_forms_a_cluster(void **state)
              MEMBERS(NAMED(
                  a) ",{\"name\":\"b\",\"seat\":2,\"url\":null,\"peer\":\"tcp://h:2\"}")),
         FETCH_OK);
-    sources = (struct member_index_sources){.settings = &settings, .told = listing.book};
+    sources = (struct member_index_sources){.settings = &settings,
+                                            .told = listing.address_book};
     assert_seated("aDb");
-    assert_string_equal(seating.book.dialed[2], "tcp://h:2");
+    assert_string_equal(seating.address_book.dialed[2], "tcp://h:2");
     list("D");
-    sources =
-        (struct member_index_sources){.settings = &settings, .stored = seating.book};
+    sources = (struct member_index_sources){.settings = &settings,
+                                            .stored = seating.address_book};
     assert_seated("aDb");
     assert_true(seating.joins);
 }

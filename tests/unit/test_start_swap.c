@@ -1,8 +1,8 @@
 /*
  * The choice among the logs of etcd that three founders have imported (C14).
  */
-#include "start/swap.h"
 #include "start/table.h"
+#include "start/takeover_facts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -31,8 +31,8 @@ decide(const struct wire_rank *all, uint32_t own, uint32_t *out_best)
 {
     struct start start = {.facts = {[FILES_PENDING] = true,
                                     [DISK_RESTORED] = true,
-                                    [SWAP_IMPORTED] = true}};
-    *out_best = swap_compare(all, COUNT, (1u << COUNT) - 1, own, start.facts);
+                                    [TAKEOVER_IMPORTED] = true}};
+    *out_best = takeover_facts_compare(all, COUNT, (1u << COUNT) - 1, own, start.facts);
     return start_step(&start, START_RUNNING, 1);
 }
 
@@ -52,7 +52,8 @@ static void check_choice(const struct wire_rank *all)
     for (uint32_t own = 0; own < COUNT; own++) {
         const struct start_plan plan = decide(all, own, &same);
         bool differs = all[own].origin.high != all[best].origin.high;
-        assert_int_equal(plan.warnings[WARNING_OF_SWAP] == WHY_SWAP_DIFFERS, is_conflict);
+        assert_int_equal(plan.warnings[WARNING_OF_TAKEOVER] == WHY_TAKEOVER_DIFFERS,
+                         is_conflict);
         assert_int_equal(plan.action == DO_FETCH,
                          !is_conflict && all[best].is_whole && differs);
         assert_int_equal(plan.action == DO_REFUSE,

@@ -90,9 +90,9 @@ static bool check_founding(void)
     assert_false(is[DISK_CONFIG] || is[DISK_RESTORED] || is[DISK_KEPT]);
     assert_false(is[SET_RECOVER] || is[SET_RESTORE] || is[SET_ADOPT] ||
                  is[SET_JOIN_ONLY]);
-    assert_false(is[FILES_IN_ETCD] && !is[SEAT_JOINED]);
-    assert_false(is[PORT_DIALED] || (is[SEAT_ALONE] && is[WAS_STAGED]));
-    assert_true(!is[SEAT_ALONE] || is[PORT_ASKED] || is[WAS_RUN]);
+    assert_false(is[FILES_IN_ETCD] && !is[SELF_JOINED]);
+    assert_false(is[PORT_DIALED] || (is[SELF_ALONE] && is[WAS_STAGED]));
+    assert_true(!is[SELF_ALONE] || is[PORT_ASKED] || is[WAS_RUN]);
     return true;
 }
 
@@ -137,8 +137,8 @@ static void no_empty_store_begins_over_data_or_during_a_recovery(void **state)
          FILES_IN_NATIVE);
     EACH(START_LOOKED, check_new_directory, DISK_NODE, SET_URL, FILES_IN_ETCD,
          FILES_RENAMED);
-    EACH(START_SEATED, check_founding, DISK_CONFIG, DISK_RESTORED, DISK_KEPT, SET_RECOVER,
-         SET_RESTORE, SET_ADOPT, SET_JOIN_ONLY, FILES_IN_ETCD, SEAT_JOINED, SEAT_ALONE,
+    EACH(START_PLACED, check_founding, DISK_CONFIG, DISK_RESTORED, DISK_KEPT, SET_RECOVER,
+         SET_RESTORE, SET_ADOPT, SET_JOIN_ONLY, FILES_IN_ETCD, SELF_JOINED, SELF_ALONE,
          PORT_ASKED, PORT_DIALED, WAS_RUN, WAS_STAGED);
 }
 
@@ -169,8 +169,8 @@ static bool check_dropping(void)
 static bool check_restore(void)
 {
     if (plan.action == DO_RESTORE) {
-        assert_true(is[SET_RESTORE] && is[SEAT_FOUNDER] && is[PEERS_WILLING]);
-        assert_false(is[PEERS_DATA] || is[PEERS_LATER] || is[SEAT_LEARNER] ||
+        assert_true(is[SET_RESTORE] && is[SELF_FOUNDER] && is[PEERS_WILLING]);
+        assert_false(is[PEERS_DATA] || is[PEERS_LATER] || is[SELF_LEARNER] ||
                      is[DISK_CONFIG]);
         assert_true(waited_ms >= START_LISTEN_MS);
     }
@@ -183,7 +183,7 @@ static void only_files_that_never_voted_are_dropped(void **state)
     EACH(START_LOCKED, check_dropping, DISK_CONFIG, DISK_STARTED, DISK_UNUSED,
          DISK_RESTORED, DISK_BY_SETTING, SET_RESTORE, FILES_PENDING, WAS_RUN);
     EACH(START_RUNNING, check_restore, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
-         DISK_BY_SETTING, SET_RESTORE, SEAT_FOUNDER, SEAT_LEARNER, PEERS_WILLING,
+         DISK_BY_SETTING, SET_RESTORE, SELF_FOUNDER, SELF_LEARNER, PEERS_WILLING,
          PEERS_DATA, PEERS_LATER, PEERS_VOID, FILES_CHANGED, FILES_PENDING, RANKS_ALL,
          RANKS_OWN, WAS_STAGED);
 }
@@ -201,11 +201,11 @@ static bool check_recovery(void)
     if (plan.action != DO_RECOVER) {
         return false;
     }
-    if (is[SET_FORCE] && is[SET_NAME] && is[SEAT_ALONE]) {
+    if (is[SET_FORCE] && is[SET_NAME] && is[SELF_ALONE]) {
         assert_true(is[DISK_STARTED] && !is[WAS_FORCED]);
         return true;
     }
-    assert_false(is[SWAP_SPLIT] || (is[SWAP_IMPORTED] && is[SWAP_WAITING]));
+    assert_false(is[TAKEOVER_SPLIT] || (is[TAKEOVER_IMPORTED] && is[TAKEOVER_WAITING]));
     if (is[SET_FORCE]) {
         assert_false(is[PEERS_QUORUM] || is[WAS_FORCED] || is[PEERS_NEWER] ||
                      is[PEERS_SUCCESSOR]);
@@ -277,7 +277,7 @@ static bool check_replaced_start(void)
 
 static bool check_replaced_run(void)
 {
-    bool serves = is[DISK_REPLACED] && is[DISK_STARTED] && is[SEAT_FOLLOWS];
+    bool serves = is[DISK_REPLACED] && is[DISK_STARTED] && is[SELF_FOLLOWS];
     assert_false(serves && is_note(plan.action));
     return serves;
 }
@@ -287,7 +287,7 @@ static void a_replaced_member_runs_only_to_join_its_successor(void **state)
     (void)state;
     EACH(START_LOCKED, check_replaced_start, DISK_REPLACED, SET_REJOIN, SET_RECOVER,
          SET_SURVIVOR, SET_FORCE, WAS_RUN);
-    EACH(START_RUNNING, check_replaced_run, DISK_REPLACED, DISK_STARTED, SEAT_FOLLOWS);
+    EACH(START_RUNNING, check_replaced_run, DISK_REPLACED, DISK_STARTED, SELF_FOLLOWS);
 }
 
 static void a_survivor_that_serves_beside_a_successor_spends_its_setting(void **state)
@@ -377,9 +377,9 @@ static const struct remedy {
     [WHY_RESTORED_JOINS] = {"omit --join", {-SET_URL}},
     [WHY_OTHER_CLUSTER] = {"omit --join", {-SET_URL}},
     [WHY_OUT_OF_TOUCH] = {"move the directory aside",
-                          {-DISK_NODE, -URL_ASKED, -SEAT_GIVEN}},
+                          {-DISK_NODE, -URL_ASKED, -INDEX_GIVEN}},
     [WHY_MISPLACED] = {"{detail}", {-DISK_NODE}},
-    [WHY_REJOIN_ALONE] = {"List the members", {-SEAT_ALONE}},
+    [WHY_REJOIN_ALONE] = {"List the members", {-SELF_ALONE}},
     [WHY_EXISTING_ALONE] = {"set the state to new", {-SET_JOIN}},
     [WHY_REPLACED] = {"move {directory} aside, and {join}", {-DISK_NODE}},
 };
@@ -430,7 +430,7 @@ static void each_refusal_names_a_remedy_that_ends_it(void **state)
     for (refusing_phase = START_AS_ETCD; refusing_phase <= START_RUNNING;
          refusing_phase++) {
         EACH(refusing_phase, check_remedies, SET_ETCD, SET_URL, SET_REJOIN, DISK_NODE,
-             DISK_CONFIG, SEAT_ALONE, URL_ASKED);
+             DISK_CONFIG, SELF_ALONE, URL_ASKED);
     }
     for (size_t reason = 0; reason < START_REASONS; reason++) {
         assert_int_equal(is_explained[reason], REMEDIES[reason].words != NULL);

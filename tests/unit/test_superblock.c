@@ -124,7 +124,7 @@ static void every_field_is_read_back(void **state)
     written.config.epoch = 1;
     written.config.member_count = PAXOS_MEMBERS_MAX;
     written.config.started = 1;
-    written.config.is_guest = 1;
+    written.config.is_joining = 1;
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         written.config.node[i] = 20 + i;
         written.config.named[i] = 80 + i;
@@ -429,7 +429,7 @@ static void earlier_releases_read_it_until_there_is_a_guest_or_a_naming(void **s
     format(fixture, 1);
     struct superblock plain = {.boot = 3, .config = {.started = 1}, .file_id = 7};
     struct superblock guest = plain;
-    guest.config.is_guest = 1;
+    guest.config.is_joining = 1;
     struct superblock member = plain;
     member.member.low = 5;
     struct superblock named = plain;

@@ -100,7 +100,7 @@ static void no_node_votes_with_the_config_of_an_earlier_ballot(void **state)
             const struct paxos_recovered *core = &fixture->recovery.core;
             assert_int_equal(core->accepted.round, fixture->twin->accepted.round);
             assert_int_equal(core->config.generation, losses != 3);
-            assert_int_equal(core->config.is_guest, losses == 3);
+            assert_int_equal(core->config.is_joining, losses == 3);
         }
         log_fixture_destroy(&fixture);
     }
@@ -128,7 +128,7 @@ static void a_copy_of_an_only_voter_is_a_learner(void **state)
     write_only_voter(fixture);
     stale_disk_copy(fixture);
     log_fixture_open(fixture);
-    fixture->twin->config.is_guest = 1;
+    fixture->twin->config.is_joining = 1;
     log_fixture_assert_recovered(fixture);
 }
 

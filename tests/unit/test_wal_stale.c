@@ -22,7 +22,7 @@ static void assert_is_guest(struct log_fixture *fixture, uint64_t incarnation)
     const struct wal_recovery *recovery = &fixture->recovery;
     struct paxos_ballot promised = recovery->core.promised;
     for (int start = 0; start < 3; start++) {
-        assert_int_equal(recovery->core.config.is_guest, 1);
+        assert_int_equal(recovery->core.config.is_joining, 1);
         assert_int_equal(recovery->core.config.started, 1);
         assert_int_equal(recovery->incarnation.low, incarnation);
         fixture->settings.fresh_incarnation.low = LATER;
@@ -104,7 +104,7 @@ static void the_end_is_named_at_a_stop(void **state)
         sim_disk_overwrite(fixture->disk, "log-0000000002", offset, ZEROS, sizeof ZEROS));
     log_fixture_open(fixture);
     assert_int_equal(fixture->recovery.staleness, WAL_STALE_SHORT);
-    assert_int_equal(fixture->recovery.core.config.is_guest, 1);
+    assert_int_equal(fixture->recovery.core.config.is_joining, 1);
 }
 
 static void a_copy_keeps_its_log(void **state)
@@ -113,7 +113,7 @@ static void a_copy_keeps_its_log(void **state)
     stale_disk_write(fixture);
     stale_disk_copy(fixture);
     log_fixture_open(fixture);
-    fixture->twin->config.is_guest = 1;
+    fixture->twin->config.is_joining = 1;
     log_fixture_assert_recovered(fixture);
     log_fixture_assert_log(fixture, 10);
 }
@@ -158,7 +158,7 @@ static void a_node_that_never_voted_has_nothing_to_forget(void **state)
     stale_disk_copy(fixture);
     fixture->settings.adopts = false;
     log_fixture_open(fixture);
-    assert_int_equal(fixture->recovery.core.config.is_guest, 0);
+    assert_int_equal(fixture->recovery.core.config.is_joining, 0);
     assert_int_equal(fixture->recovery.incarnation.low, 12); // of the first start
 }
 
@@ -221,10 +221,10 @@ static void a_person_may_take_a_copy_as_it_is(void **state)
     stale_disk_copy(fixture);
     fixture->settings.fresh_incarnation.low = FRESH;
     log_fixture_open(fixture);
-    assert_int_equal(fixture->recovery.core.config.is_guest, 1);
+    assert_int_equal(fixture->recovery.core.config.is_joining, 1);
     wal_close(&fixture->wal);
     fixture->settings.adopts = true;
-    fixture->settings.seat = 1;
+    fixture->settings.member_index = 1;
     log_fixture_open(fixture);
     log_fixture_assert_recovered(fixture); // no guest
     struct paxos_id member = fixture->twin->config.incarnation[1];
@@ -262,7 +262,7 @@ static void adopt_a_copy(struct log_fixture *fixture)
     stale_disk_copy(fixture);
     fixture->settings.fresh_incarnation.low = FRESH;
     fixture->settings.adopts = fixture->settings.adopts_once = true;
-    fixture->settings.seat = 1;
+    fixture->settings.member_index = 1;
     log_fixture_open(fixture);
     assert_true(fixture->recovery.is_adopted);
 }
@@ -278,7 +278,7 @@ static void an_adoption_lasts_until_the_node_has_followed_a_leader(void **state)
     log_fixture_commit(fixture);
     log_fixture_restart(fixture);
     assert_false(fixture->recovery.is_adopted);
-    assert_int_equal(fixture->recovery.core.config.is_guest, 0);
+    assert_int_equal(fixture->recovery.core.config.is_joining, 0);
 }
 
 static void a_later_copy_is_not_adopted_until_the_flag_is_given_anew(void **state)
@@ -294,7 +294,7 @@ static void a_later_copy_is_not_adopted_until_the_flag_is_given_anew(void **stat
     fixture->settings.adopts = true;
     log_fixture_restart(fixture);
     assert_true(fixture->recovery.is_adopted);
-    assert_int_equal(fixture->recovery.core.config.is_guest, 0);
+    assert_int_equal(fixture->recovery.core.config.is_joining, 0);
 }
 
 static void a_refuted_directory_is_not_adopted_again_by_its_process(void **state)
@@ -361,7 +361,7 @@ static void a_guest_that_synced_is_a_member_under_its_new_name(void **state)
     for (int start = 0; start < 2; start++) {
         log_fixture_crash(fixture);
         log_fixture_assert_recovered(fixture);
-        assert_int_equal(fixture->recovery.core.config.is_guest, 0);
+        assert_int_equal(fixture->recovery.core.config.is_joining, 0);
         assert_int_equal(fixture->recovery.core.config.named[2], twin->promised.round);
         assert_int_equal(fixture->recovery.incarnation.low, FRESH);
     }

@@ -1,6 +1,6 @@
 /* Cards and the address book come back as they were packed, and damage is always noticed. */
 #include "support/address_book.h"
-#include "wire/card.h"
+#include "wire/member_info.h"
 #include "wire/reader.h"
 
 #include <setjmp.h>
@@ -14,28 +14,28 @@ static struct address_book again;
 static void book_comes_back_unless_it_is_damaged(void **state)
 {
     (void)state;
-    book.own_seat = 6;
+    book.own_index = 6;
     address_book_list(&book, 0, "n1", "tcp://relay:1");
-    book.cards[6] = (struct card){.name = "n7",
-                                  .peer = "tcp://[::1]:1",
-                                  .http = "https://n7:2",
-                                  .client = "tcp://n7:3",
-                                  .secure = "tcp://n7:4",
-                                  .incarnation = {UINT64_MAX, 5},
-                                  .boot = 1ULL << 40,
-                                  .has_joined = true};
-    memset(book.dialed[3], 'x', CARD_ADDRESS_BYTES - 1);
+    book.infos[6] = (struct member_info){.name = "n7",
+                                         .peer = "tcp://[::1]:1",
+                                         .http = "https://n7:2",
+                                         .client = "tcp://n7:3",
+                                         .secure = "tcp://n7:4",
+                                         .incarnation = {UINT64_MAX, 5},
+                                         .boot = 1ULL << 40,
+                                         .has_joined = true};
+    memset(book.dialed[3], 'x', MEMBER_ADDRESS_BYTES - 1);
     struct cs_buffer bytes = {0};
     address_book_pack(&bytes, &book);
     size_t packed_bytes = bytes.bytes;
     memset(buffer_extend(&bytes, 3), 0, 3);
     assert_true(address_book_unpack(view_of_buffer(&bytes), &again));
-    assert_int_equal(again.own_seat, 6);
+    assert_int_equal(again.own_index, 6);
     assert_memory_equal(again.dialed, book.dialed, sizeof book.dialed);
     assert_memory_equal(again.listed, book.listed, sizeof book.listed);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        assert_memory_equal(&again.cards[seat], &book.cards[seat],
-                            offsetof(struct card, has_joined) + 1);
+        assert_memory_equal(&again.infos[seat], &book.infos[seat],
+                            offsetof(struct member_info, has_joined) + 1);
     }
     for (size_t i = 0; i < bytes.bytes * 8; i++) {
         bytes.data[i / 8] ^= (uint8_t)(1U << (i % 8));
@@ -48,10 +48,10 @@ static void book_comes_back_unless_it_is_damaged(void **state)
     buffer_fini(&bytes);
 }
 
-static bool takes(const struct cs_buffer *bytes, struct card *out_card)
+static bool takes(const struct cs_buffer *bytes, struct member_info *out_card)
 {
     struct reader reader = reader_over(view_of_buffer(bytes), true);
-    card_take(&reader, out_card);
+    member_info_take(&reader, out_card);
     return reader_end(&reader);
 }
 
@@ -60,9 +60,9 @@ static void text_that_could_break_a_log_line_or_json_never_passes(void **state)
     (void)state;
     enum { NAME_AT = 3 }; // after the heads of the array and of the bin
     static const uint8_t BAD[] = {'\0', '\n', ' ', '"', '\\', 0x7f, 0xc3};
-    struct card card;
+    struct member_info card;
     struct cs_buffer bytes = {0};
-    card_pack(&bytes, &(struct card){.name = "n1", .http = "http://a b"});
+    member_info_pack(&bytes, &(struct member_info){.name = "n1", .http = "http://a b"});
     assert_true(takes(&bytes, &card));
     assert_string_equal(card.name, "n1");
     assert_string_equal(card.http, "");
@@ -77,8 +77,8 @@ static void text_that_could_break_a_log_line_or_json_never_passes(void **state)
 static void digest_of_a_name_never_changes(void **state)
 {
     (void)state;
-    assert_true(card_name_digest("") == 0x2d06800538d394c2);
-    assert_true(card_name_digest("abc") == 0x78af5f94892f3950);
+    assert_true(member_name_digest("") == 0x2d06800538d394c2);
+    assert_true(member_name_digest("abc") == 0x78af5f94892f3950);
 }
 
 int main(void)

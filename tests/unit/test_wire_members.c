@@ -98,13 +98,13 @@ static void urls_overlap_by_host_and_port(void **state)
 static bool replace(const void *context,
                     const char *field,
                     size_t member_count,
-                    char text[CARD_ADDRESS_BYTES])
+                    char text[MEMBER_ADDRESS_BYTES])
 {
     assert_string_not_equal(text, "");
     if (strcmp(text, context) != 0) {
         return false;
     }
-    (void)snprintf(text, CARD_ADDRESS_BYTES, "%s of %zu", field, member_count);
+    (void)snprintf(text, MEMBER_ADDRESS_BYTES, "%s of %zu", field, member_count);
     return true;
 }
 

@@ -12,8 +12,8 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
-#include "wire/card.h"
 #include "wire/in_json.h"
+#include "wire/member_info.h"
 
 #include <jansson.h>
 #include <poll.h>
@@ -38,7 +38,7 @@ enum rank {       // the order of the changes
 };
 
 struct member {
-    char name[CARD_NAME_BYTES];
+    char name[MEMBER_NAME_BYTES];
     bool is_named;
     bool is_replica;
     enum rank rank;
@@ -54,8 +54,8 @@ struct keep {
     const struct remote *remote;
     struct cli_arguments names;
     consens_client_t *client;
-    uint64_t timeout_ms;                   // of each request
-    char done[STEPS_MAX][CARD_NAME_BYTES]; // the leader has confirmed their change
+    uint64_t timeout_ms;                     // of each request
+    char done[STEPS_MAX][MEMBER_NAME_BYTES]; // the leader has confirmed their change
     uint32_t done_count;
     uint32_t change_count;
     bool has_noted_strangers;
@@ -210,14 +210,15 @@ static int check_names(struct keep *keep, const struct member_list *list)
 {
     struct error strangers = {0};
     struct error others = {0};
-    bool has_heir = false; // a named member that votes, or will
+    bool has_transferee = false; // a named member that votes, or will
     for (uint32_t i = 0; i < list->count; i++) {
         const struct member *member = &list->members[i];
         if (takes_from(keep, member)) {
             error_add(&others, "%s%s", others.text[0] != '\0' ? ", " : "", member->name);
         }
-        has_heir = has_heir || (member->is_named &&
-                                (!member->is_replica || keep->remote->keep.promotes));
+        has_transferee =
+            has_transferee ||
+            (member->is_named && (!member->is_replica || keep->remote->keep.promotes));
     }
     bool has_strangers = add_strangers(keep, list, &strangers) > 0;
     keep->may_pass = !list->is_current;
@@ -228,7 +229,7 @@ static int check_names(struct keep *keep, const struct member_list *list)
                         strangers.text, others.text);
         return CLI_NOT_FOUND;
     }
-    if (others.text[0] != '\0' && !has_heir) {
+    if (others.text[0] != '\0' && !has_transferee) {
         (void)error_set(&keep->reason,
                         "all named members are replicas, so no voter would remain. Add "
                         "--promote, or name a voter");
@@ -291,8 +292,8 @@ static uint32_t count_pending(const struct member_list *list)
 }
 
 /*
- * Only the leader knows every trouble (Z12), so a refusal passes the turn to the next member. But
- * no vote is taken while a promotion is due.
+ * Only the leader knows every health problem (Z12), so a refusal passes the turn to the next
+ * member. But no vote is taken while a promotion is due.
  */
 static int change_one(struct keep *keep, const struct member_list *list)
 {

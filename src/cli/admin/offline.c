@@ -16,9 +16,10 @@ static void read_name(const char *data_dir, char out_name[SETTINGS_NAME_BYTES])
     (void)snprintf(path, sizeof path, "%s/member/consens", data_dir);
     (void)directory_settle(path, FOR_RESCUE, &unused);
     if (files_inspect_directory(&files, path, unused.text, sizeof unused.text) == 0) {
-        struct address_book book;
-        members_writer_read(&files, &book);
-        memcpy(out_name, book.cards[book.own_seat].name, SETTINGS_NAME_BYTES);
+        struct address_book address_book;
+        members_writer_read(&files, &address_book);
+        memcpy(out_name, address_book.infos[address_book.own_index].name,
+               SETTINGS_NAME_BYTES);
     }
     files_close_directory(&files);
 }

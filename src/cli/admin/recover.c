@@ -165,8 +165,8 @@ static void add_option(struct error *out, const char *name, const char *value)
     }
 }
 
-/* The options that select the data of the node in `seat`. */
-static struct error node_options(const struct recovery *recovery, uint32_t seat)
+/* The options that select the data of the member with this index. */
+static struct error node_options(const struct recovery *recovery, uint32_t member)
 {
     const struct settings *settings = &recovery->settings;
     struct error command = {0};
@@ -176,9 +176,9 @@ static struct error node_options(const struct recovery *recovery, uint32_t seat)
     }
     add_option(&command, "--config", recovery->source.file);
     add_option(&command, "--node",
-               settings->is_file_cluster ? settings->nodes[seat].name : NULL);
+               settings->is_file_cluster ? settings->nodes[member].name : NULL);
     add_option(&command, "--http",
-               seat == settings->node_index ? recovery->source.http : NULL);
+               member == settings->node_index ? recovery->source.http : NULL);
     add_option(&command, "--secret", recovery->source.secret);
     char data[ENVIRONMENT_TEXT_BYTES];
     add_option(&command, "--data",
@@ -187,7 +187,7 @@ static struct error node_options(const struct recovery *recovery, uint32_t seat)
     return command;
 }
 
-static struct error restore_command(const struct recovery *recovery, uint32_t seat)
+static struct error restore_command(const struct recovery *recovery, uint32_t member)
 {
     struct error command = {0};
     if (recovery->data_dir != NULL && !terminal_is(stdout)) {
@@ -197,7 +197,7 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
     }
     error_add(&command, " snapshot restore");
     add_argument(&command, recovery->output.stream >= 0 ? "FILE" : recovery->output.path);
-    error_add(&command, "%s", node_options(recovery, seat).text);
+    error_add(&command, "%s", node_options(recovery, member).text);
     return command;
 }
 
@@ -319,9 +319,9 @@ static bool print_text(const struct recovery *recovery)
             : "Restore the chosen file for each node that the settings list, on "
               "its machine and with its PORT and CLUSTER, then start them all");
     uint32_t founder_count = settings->node_count - (settings->is_unlisted ? 1 : 0);
-    for (uint32_t seat = 0; seat < (settings->is_file_cluster ? founder_count : 1);
-         seat++) {
-        (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);
+    for (uint32_t member = 0; member < (settings->is_file_cluster ? founder_count : 1);
+         member++) {
+        (void)fprintf(stream, "  %s\n", restore_command(recovery, member).text);
     }
     terminal_say(stream,
                  "\nOr run consens recover --force on the chosen node: it goes on as a "

@@ -145,7 +145,7 @@ struct walk {
     int depth;
 };
 
-static int walk_directory(struct walk *walk, int directory, int twin);
+static int walk_directory(struct walk *walk, int directory, int counterpart);
 
 // NOLINTNEXTLINE(misc-no-recursion): at most WALK_DEPTH_MAX levels
 static int descend(struct walk *walk, struct disk_tree_entry *entry)
@@ -154,12 +154,14 @@ static int descend(struct walk *walk, struct disk_tree_entry *entry)
     if (directory < 0) {
         return errno;
     }
-    int twin = entry->twin >= 0 ? disk_tree_open(entry->twin, entry->name) : -1;
+    int counterpart =
+        entry->counterpart >= 0 ? disk_tree_open(entry->counterpart, entry->name) : -1;
     buffer_append(&walk->path, "/", 1);
-    int error =
-        ++walk->depth > WALK_DEPTH_MAX ? ELOOP : walk_directory(walk, directory, twin);
+    int error = ++walk->depth > WALK_DEPTH_MAX
+                    ? ELOOP
+                    : walk_directory(walk, directory, counterpart);
     walk->depth--;
-    (void)close(twin);
+    (void)close(counterpart);
     (void)close(directory);
     entry->path.data = walk->path.data; // the buffer may have moved
     return error == 0 && walk->leave != NULL ? walk->leave(walk->context, entry) : error;
@@ -167,7 +169,7 @@ static int descend(struct walk *walk, struct disk_tree_entry *entry)
 
 /* Reads all names first: readdir() may return a name again that the visitor has replaced. */
 // NOLINTNEXTLINE(misc-no-recursion)
-static int walk_directory(struct walk *walk, int directory, int twin)
+static int walk_directory(struct walk *walk, int directory, int counterpart)
 {
     size_t path_bytes = walk->path.bytes;
     struct dirent **names = NULL;
@@ -175,7 +177,9 @@ static int walk_directory(struct walk *walk, int directory, int twin)
     int error = count < 0 ? errno : 0;
     for (int i = 0; i < count; i++) {
         const char *name = names[i]->d_name;
-        struct disk_tree_entry entry = {.parent = directory, .twin = twin, .name = name};
+        struct disk_tree_entry entry = {.parent = directory,
+                                        .counterpart = counterpart,
+                                        .name = name};
         if (error == 0 && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
             fstatat(directory, name, &entry.status, AT_SYMLINK_NOFOLLOW) == 0) {
             walk->path.bytes = path_bytes;
@@ -196,13 +200,13 @@ int disk_tree_each(int root, disk_tree_visit *visit, void *context)
 }
 
 int disk_tree_walk(int root,
-                   int twin,
+                   int counterpart,
                    disk_tree_visit *enter,
                    disk_tree_visit *leave,
                    void *context)
 {
     struct walk walk = {.enter = enter, .leave = leave, .context = context};
-    int error = walk_directory(&walk, root, twin);
+    int error = walk_directory(&walk, root, counterpart);
     buffer_fini(&walk.path);
     return error;
 }

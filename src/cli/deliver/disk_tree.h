@@ -43,7 +43,8 @@ int disk_tree_lock(int parent, int *out_lock);
 
 struct disk_tree_entry {
     int parent;
-    int twin; // the directory of the same path in the other tree; -1: there is none
+    // the directory of the same path in the other tree; -1: there is none
+    int counterpart;
     const char *name;
     struct cs_view path; // from the root
     struct stat status;
@@ -56,9 +57,11 @@ typedef int disk_tree_visit(void *context, const struct disk_tree_entry *entry);
 
 /* Visits the entries of `root`. */
 int disk_tree_each(int root, disk_tree_visit *visit, void *context);
-/* The same, with the `twin` tree or -1. `leave`, unless NULL, follows a directory's entries. */
+/*
+ * The same, with the `counterpart` tree or -1. `leave`, unless NULL, follows a directory's entries.
+ */
 int disk_tree_walk(int root,
-                   int twin,
+                   int counterpart,
                    disk_tree_visit *enter,
                    disk_tree_visit *leave,
                    void *context);

@@ -183,10 +183,10 @@ static int move_name(void *context, const struct disk_tree_entry *entry)
         version_is_linked(&conversion->home, entry->name)) {
         return 0;
     }
-    if (symlinkat(link.text, entry->twin, entry->name) != 0 && errno != EEXIST) {
+    if (symlinkat(link.text, entry->counterpart, entry->name) != 0 && errno != EEXIST) {
         return errno;
     }
-    int error = exchange(entry->parent, entry->name, entry->twin, entry->name);
+    int error = exchange(entry->parent, entry->name, entry->counterpart, entry->name);
     return error == 0 && symlinkat(link.text, entry->parent, entry->name) != 0 &&
                    errno != EEXIST
                ? errno

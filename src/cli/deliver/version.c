@@ -188,27 +188,30 @@ holds(int parent, const struct disk_tree_entry *entry, const struct tree_digest 
 
 static int move(const struct disk_tree_entry *entry)
 {
-    return renameat(entry->parent, entry->name, entry->twin, entry->name) == 0 ? 0
-                                                                               : errno;
+    return renameat(entry->parent, entry->name, entry->counterpart, entry->name) == 0
+               ? 0
+               : errno;
 }
 
 /* After a failure the entry is moved later, or written anew. */
-static bool link_to_twin(const struct disk_tree_entry *entry)
+static bool link_to_counterpart(const struct disk_tree_entry *entry)
 {
-    return linkat(entry->parent, entry->name, entry->twin, entry->name, 0) == 0;
+    return linkat(entry->parent, entry->name, entry->counterpart, entry->name, 0) == 0;
 }
 
 /* A directory, or another user's file, cannot be linked, and is moved after the switch. */
 static int carry_foreign(const struct writer *writer, const struct disk_tree_entry *entry)
 {
     if (writer->is_published) {
-        return entry->twin < 0 || disk_tree_has(entry->twin, entry->name) ? 0
-                                                                          : move(entry);
+        return entry->counterpart < 0 || disk_tree_has(entry->counterpart, entry->name)
+                   ? 0
+                   : move(entry);
     }
-    if (entry->twin < 0 || tree_manifest_find(writer->manifest, entry->path) != NULL) {
+    if (entry->counterpart < 0 ||
+        tree_manifest_find(writer->manifest, entry->path) != NULL) {
         return block(writer, entry);
     }
-    (void)link_to_twin(entry);
+    (void)link_to_counterpart(entry);
     return 0;
 }
 
@@ -221,21 +224,22 @@ static int carry_unchanged(const struct writer *writer,
                            const struct tree_digest *digest)
 {
     const struct version_home *home = writer->home;
-    struct stat twin;
+    struct stat counterpart;
     if (view_is_text(entry->path, entry->name) &&
         !disk_tree_has(home->root, entry->name)) {
         return 0;
     }
     if (writer->is_published) {
-        bool is_left =
-            fstatat(entry->twin, entry->name, &twin, AT_SYMLINK_NOFOLLOW) == 0 &&
-            twin.st_ino != entry->status.st_ino && !holds(entry->parent, entry, digest) &&
-            holds(entry->twin, entry, digest);
+        bool is_left = fstatat(entry->counterpart, entry->name, &counterpart,
+                               AT_SYMLINK_NOFOLLOW) == 0 &&
+                       counterpart.st_ino != entry->status.st_ino &&
+                       !holds(entry->parent, entry, digest) &&
+                       holds(entry->counterpart, entry, digest);
         return is_left ? move(entry) : 0;
     }
     if (writer->base->permissions == home->permissions ||
         !holds(entry->parent, entry, digest)) {
-        (void)link_to_twin(entry);
+        (void)link_to_counterpart(entry);
     }
     return 0;
 }
@@ -254,7 +258,7 @@ static int carry(void *context, const struct disk_tree_entry *entry)
                                               : 0;
     }
     if (was_directory && new == NULL) { // it stays if it has foreign entries
-        (void)make_directory(writer, entry->twin, entry->name);
+        (void)make_directory(writer, entry->counterpart, entry->name);
     }
     return was_directory || tree_digest_equals(new, &as_directory)
                ? DISK_TREE_DESCEND
@@ -264,10 +268,10 @@ static int carry(void *context, const struct disk_tree_entry *entry)
 static int leave_carried(void *context, const struct disk_tree_entry *entry)
 {
     struct writer *writer = context;
-    bool is_kept = entry->twin >= 0 &&
+    bool is_kept = entry->counterpart >= 0 &&
                    tree_manifest_find(writer->manifest, entry->path) == NULL &&
-                   unlinkat(entry->twin, entry->name, AT_REMOVEDIR) != 0;
-    return is_kept ? finish_directory(writer, entry->twin, entry->name) : 0;
+                   unlinkat(entry->counterpart, entry->name, AT_REMOVEDIR) != 0;
+    return is_kept ? finish_directory(writer, entry->counterpart, entry->name) : 0;
 }
 
 static int carry_all(struct writer *writer, int root)
@@ -397,12 +401,13 @@ static int wake(void *context, const struct disk_tree_entry *entry)
 {
     struct waker *waker = context;
     const struct stat *status = &entry->status;
-    struct stat twin;
+    struct stat counterpart;
     bool is_replaced =
         S_ISREG(status->st_mode) && (waker->is_last || status->st_nlink > 1) &&
         tree_manifest_find(&waker->writer.base->manifest, entry->path) != NULL &&
-        (fstatat(entry->twin, entry->name, &twin, AT_SYMLINK_NOFOLLOW) != 0 ||
-         twin.st_ino != status->st_ino);
+        (fstatat(entry->counterpart, entry->name, &counterpart, AT_SYMLINK_NOFOLLOW) !=
+             0 ||
+         counterpart.st_ino != status->st_ino);
     if (S_ISDIR(status->st_mode) || (is_replaced && !substitute(waker, entry))) {
         (void)utimensat(entry->parent, entry->name, NULL, AT_SYMLINK_NOFOLLOW);
     }

@@ -14,8 +14,8 @@ static void await_nodes(struct history_walk *walk)
 {
     consens_request_t *request = walk_request_key(walk, OP_HEAD, 0);
     consens_future_t *unused = NULL;
-    (void)canvass_ask(&walk->canvass, request, never_suffices, &unused,
-                      &(struct endpoint){0});
+    (void)cluster_query_ask(&walk->query, request, never_suffices, &unused,
+                            &(struct endpoint){0});
     consens_request_destroy(&request);
 }
 
@@ -70,7 +70,7 @@ int cli_run_erase(struct remote *remote)
     }
     struct history_walk walk = {.remote = remote,
                                 .key = view_of_text(remote->arguments.values[0])};
-    int code = canvass_open(remote, &walk.canvass);
+    int code = cluster_query_open(remote, &walk.query);
     code = code == CLI_OK ? erase(&walk, remote) : code;
     walk_close(&walk);
     return code;

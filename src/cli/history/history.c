@@ -83,7 +83,7 @@ static int step(struct history_walk *walk, const struct consens_answer *read)
     struct prefix_write change = {read->item_revision,
                                   .event = items_name_event(REASON_WRITTEN)};
     int code = CLI_OK;
-    walk->cursor = canvass_is_readable(read) ? read->revision : walk->cursor;
+    walk->cursor = cluster_query_is_readable(read) ? read->revision : walk->cursor;
     if (read->code == CONSENS_CHANGES_LOST && read->oldest_revision == 0) {
         consens_future_t *future = walk_read_key(walk, OP_HEAD, walk->cursor);
         change = (struct prefix_write){consens_future_get(future)->item_revision,
@@ -183,7 +183,7 @@ int cli_run_history(struct remote *remote)
         log_message("consens history: --since: \"%.64s\" %s", remote->since, error.text);
         return CLI_USAGE;
     }
-    int code = canvass_open(remote, &walk.canvass);
+    int code = cluster_query_open(remote, &walk.query);
     code = code == CLI_OK ? walk_choose_node(&walk, remote) : code;
     if (code == CLI_OK) {
         code =

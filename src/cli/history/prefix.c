@@ -23,16 +23,16 @@ enum {
 static int find_start(struct history_walk *walk)
 {
     const struct remote *remote = walk->remote;
-    struct canvass *canvass = &walk->canvass;
+    struct cluster_query *query = &walk->query;
     consens_request_t *request = walk_request_key(walk, OP_LIST, 0);
     request->base.past.at_s = walk->since_s;
-    consens_future_t *future = consens_send(canvass->client, request);
-    if (!canvass_is_readable(consens_future_get(future))) {
-        (void)canvass_ask(canvass, request, canvass_is_readable, &future,
-                          &(struct endpoint){0});
+    consens_future_t *future = consens_send(query->client, request);
+    if (!cluster_query_is_readable(consens_future_get(future))) {
+        (void)cluster_query_ask(query, request, cluster_query_is_readable, &future,
+                                &(struct endpoint){0});
     }
     const struct consens_answer *answer = consens_future_get(future);
-    walk->start = canvass_is_readable(answer) ? answer->revision : 0;
+    walk->start = cluster_query_is_readable(answer) ? answer->revision : 0;
     const int code =
         answer->code == CONSENS_FUTURE_REVISION ? remote_check(remote, answer) : CLI_OK;
     consens_future_destroy(&future);
@@ -61,7 +61,7 @@ static int collect_last_writes(struct history_walk *walk)
     remote.values[OPTION_REVISION] = walk->oldest == 1 ? "1" : NULL;
     const struct key_scan scan = {remote.arguments.values[0], .is_keys_only = true,
                                   .visit = take_page, .context = walk};
-    return key_scan_run(&remote, walk->canvass.client, &scan);
+    return key_scan_run(&remote, walk->query.client, &scan);
 }
 
 static void print_write(struct history_walk *walk, const struct prefix_write *write)
@@ -120,7 +120,7 @@ static void explain_groups(const struct history_walk *walk)
 {
     const size_t count = smaller(walk->write_count, walk->limit);
     if (count > 0 && walk->writes[0].revision > walk->oldest) {
-        hints_explain_undo(walk->remote, walk->canvass.client,
+        hints_explain_undo(walk->remote, walk->query.client,
                            "to preview an undo of the latest write alone:",
                            (struct hint){.undone = walk->writes[0].revision});
     }

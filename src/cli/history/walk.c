@@ -38,16 +38,16 @@ walk_request_key(const struct history_walk *walk, uint32_t operation, uint64_t r
 consens_future_t *
 walk_read_key(const struct history_walk *walk, uint32_t operation, uint64_t revision)
 {
-    return remote_send(walk->canvass.client, walk_request_key(walk, operation, revision));
+    return remote_send(walk->query.client, walk_request_key(walk, operation, revision));
 }
 
 uint64_t walk_find_time(struct history_walk *walk, uint64_t revision)
 {
     consens_request_t *request = walk_request_key(walk, OP_HEAD, revision);
-    consens_future_t *future = consens_send(walk->canvass.client, request);
+    consens_future_t *future = consens_send(walk->query.client, request);
     if (!has_time(consens_future_get(future))) {
-        (void)canvass_ask(&walk->canvass, request, has_time, &future,
-                          &(struct endpoint){0});
+        (void)cluster_query_ask(&walk->query, request, has_time, &future,
+                                &(struct endpoint){0});
     }
     uint64_t time_s = consens_future_get(future)->time_s;
     consens_future_destroy(&future);
@@ -63,7 +63,7 @@ static uint32_t probe_operation(const struct history_walk *walk)
 /* Each node has a history of its own, so the client then keeps to the nodes that it knows. */
 static uint64_t find_oldest(const struct history_walk *walk)
 {
-    consens_client_set_discovery(walk->canvass.client, false);
+    consens_client_set_discovery(walk->query.client, false);
     consens_future_t *future = walk_read_key(walk, probe_operation(walk), 1);
     const uint64_t oldest = larger(consens_future_get(future)->oldest_revision, 1);
     consens_future_destroy(&future);
@@ -74,22 +74,23 @@ int walk_choose_node(struct history_walk *walk, struct remote *remote)
 {
     consens_future_t *future = walk_read_key(walk, probe_operation(walk), 0);
     const struct consens_answer *now = consens_future_get(future);
-    int code = canvass_is_readable(now) ? CLI_OK : remote_check(remote, now);
+    int code = cluster_query_is_readable(now) ? CLI_OK : remote_check(remote, now);
     walk->cursor = now->revision;
     consens_future_destroy(&future);
     uint64_t oldest = code == CLI_OK ? find_oldest(walk) : 0;
     for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX && oldest > 1; i++) {
         consens_request_t *request =
             walk_request_key(walk, probe_operation(walk), oldest - 1);
-        const bool is_found = canvass_ask(&walk->canvass, request, canvass_is_readable,
-                                          &future, &remote->preferred);
+        const bool is_found =
+            cluster_query_ask(&walk->query, request, cluster_query_is_readable, &future,
+                              &remote->preferred);
         consens_future_destroy(&future);
         consens_request_destroy(&request);
         if (!is_found) {
             break;
         }
-        consens_client_destroy(&walk->canvass.client);
-        code = remote_connect(remote, &walk->canvass.client);
+        consens_client_destroy(&walk->query.client);
+        code = remote_connect(remote, &walk->query.client);
         oldest = code == CLI_OK ? find_oldest(walk) : 0;
     }
     return code;
@@ -99,7 +100,7 @@ void walk_close(struct history_walk *walk)
 {
     walk_drop_writes(walk, 0);
     free(walk->writes);
-    canvass_close(&walk->canvass);
+    cluster_query_close(&walk->query);
 }
 
 /* ---- the search ---- */
@@ -184,7 +185,7 @@ static int replay(struct window *window)
     consens_request_set_keys_only(request);
     consens_request_set_since(request, window->low);
     consens_future_t *future =
-        consens_watch(walk->canvass.client, request, take_event, window);
+        consens_watch(walk->query.client, request, take_event, window);
     uint64_t until_ms = clock_now_ms() + request->base.timeout_ms;
     int code = CLI_OK;
     while (code == CLI_OK && !atomic_load(&window->is_over)) {

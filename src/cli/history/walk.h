@@ -8,7 +8,7 @@
 #define CONSENS_CLI_HISTORY_WALK_H
 
 #include "base/json.h"
-#include "cli/remote/canvass.h"
+#include "cli/remote/cluster_query.h"
 #include "cli/remote/items.h"
 #include "cli/terminal/table.h"
 #include "client/request.h"
@@ -25,7 +25,7 @@ struct prefix_write { // the changes of one revision within the prefix
 
 struct history_walk {
     const struct remote *remote;
-    struct canvass canvass;
+    struct cluster_query query;
     struct cs_view key;
     uint64_t cursor;  // the revision to read next; 0: the current one
     uint64_t oldest;  // at which the walk ends; 0: not known yet

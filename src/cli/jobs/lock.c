@@ -36,13 +36,15 @@ enum {
 
 /* ---- waiting ------------------------------------------------------------------------ */
 
-/* Waits, but cancels the request at a signal before the lock is held, or once `rival` is done. */
+/*
+ * Waits, but cancels the request at a signal before the lock is held, or once `contender` is done.
+ */
 static consens_future_t *
-await(struct lock *lock, consens_future_t *future, consens_future_t *rival)
+await(struct lock *lock, consens_future_t *future, consens_future_t *contender)
 {
     while (!consens_future_is_done(future)) {
         if ((lock->job.signal != 0 && lock->created == 0) ||
-            (rival != NULL && consens_future_is_done(rival))) {
+            (contender != NULL && consens_future_is_done(contender))) {
             (void)consens_future_cancel(future);
         } else {
             (void)job_wait(&lock->job, -1, 0, POLL_MAX_MS);
@@ -303,7 +305,8 @@ static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
     return future;
 }
 
-static int report_rival(const struct lock *lock, const struct lock_contenders *contenders)
+static int report_contender(const struct lock *lock,
+                            const struct lock_contenders *contenders)
 {
     struct error detail = {0};
     (void)error_set(&detail, "is held by a client of etcd's API, with the key %s",
@@ -349,18 +352,18 @@ static int await_turn(struct lock *lock, uint64_t end_ms)
         if (ready_ms == 0 && contenders.marker_created != 0) {
             ready_ms = now_ms + contenders.grace_ms;
         }
-        const bool has_rival = lock_keys_has_rival(&contenders);
+        const bool has_contender = lock_keys_has_contender(&contenders);
         if (is_over(lock) ||
-            (answer->code == CONSENS_OK && !has_rival && now_ms >= ready_ms)) {
+            (answer->code == CONSENS_OK && !has_contender && now_ms >= ready_ms)) {
             code = CLI_OK;
         } else if (remote_exit_code(answer) != CLI_OK &&
                    (!is_transient(answer) || now_ms >= end_ms)) {
             code = remote_check(lock->remote, answer);
         } else if (answer->code != CONSENS_OK) {
             linger(lock, now_ms);
-        } else if (has_rival && now_ms >= end_ms) {
-            code = report_rival(lock, &contenders);
-        } else if (has_rival) {
+        } else if (has_contender && now_ms >= end_ms) {
+            code = report_contender(lock, &contenders);
+        } else if (has_contender) {
             console_say_waiting("lock", "for %.*s, held by a client of etcd's API",
                                 SHOWN_NAME_BYTES, lock->name);
             linger(lock, end_ms);
@@ -374,7 +377,7 @@ static int await_turn(struct lock *lock, uint64_t end_ms)
     return code;
 }
 
-/* While the job runs, a rival can only have passed a marker that was deleted. */
+/* While the job runs, a contender can only have passed a marker that was deleted. */
 static void check_contenders(struct lock *lock)
 {
     struct lock_contenders contenders;
@@ -382,7 +385,7 @@ static void check_contenders(struct lock *lock)
     const struct consens_answer *answer = consens_future_get(future);
     const int code = remote_exit_code(answer);
     bool is_unmarked = code != CLI_OK && code != CLI_DENIED && !is_transient(answer);
-    if (!is_over(lock) && (is_unmarked || lock_keys_has_rival(&contenders))) {
+    if (!is_over(lock) && (is_unmarked || lock_keys_has_contender(&contenders))) {
         lock->state = DISPLACED;
     }
     consens_future_destroy(&future);

@@ -115,7 +115,7 @@ void lock_keys_note_page(const struct lock_keys *keys,
     }
 }
 
-bool lock_keys_has_rival(const struct lock_contenders *contenders)
+bool lock_keys_has_contender(const struct lock_contenders *contenders)
 {
     return contenders->oldest_created != 0 &&
            contenders->oldest_created < contenders->marker_created;

@@ -44,7 +44,7 @@ void lock_keys_note_page(const struct lock_keys *keys,
                          const struct consens_answer *page,
                          struct lock_contenders *contenders);
 /* True if an etcd client has come before the marker, and therefore holds the lock. */
-bool lock_keys_has_rival(const struct lock_contenders *contenders);
+bool lock_keys_has_contender(const struct lock_contenders *contenders);
 /* True if this key below NAME/ is the marker, or is named like the key of an etcd client. */
 bool lock_keys_may_compete(const struct lock_keys *keys, const struct consens_item *item);
 

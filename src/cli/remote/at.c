@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "cli/remote/canvass.h"
+#include "cli/remote/cluster_query.h"
 #include "cli/remote/local_time.h"
 #include "client/request.h"
 
@@ -63,21 +63,23 @@ static consens_request_t *request_at(const struct remote *remote, uint64_t time_
 }
 
 static int ask(struct remote *remote,
-               struct canvass *canvass,
+               struct cluster_query *query,
                const consens_request_t *request,
                uint64_t *out_revision)
 {
-    consens_future_t *future = consens_send(canvass->client, request);
+    consens_future_t *future = consens_send(query->client, request);
     struct consens_answer answer = *consens_future_get(future);
     bool may_differ =
         answer.code == CONSENS_CHANGES_LOST || answer.code == CONSENS_FUTURE_REVISION;
     // The command's own client may reach another node first, so a success must name one too.
-    if ((may_differ || canvass_is_readable(&answer)) &&
-        canvass_ask(canvass, request, canvass_is_readable, &future, &remote->preferred)) {
+    if ((may_differ || cluster_query_is_readable(&answer)) &&
+        cluster_query_ask(query, request, cluster_query_is_readable, &future,
+                          &remote->preferred)) {
         answer = *consens_future_get(future);
     }
     *out_revision = answer.revision; // the response for a missing key also names it
-    int code = canvass_is_readable(&answer) ? CLI_OK : remote_check(remote, &answer);
+    int code =
+        cluster_query_is_readable(&answer) ? CLI_OK : remote_check(remote, &answer);
     consens_future_destroy(&future);
     return code;
 }
@@ -109,14 +111,15 @@ static void warn_of_near_writes(const struct remote *remote,
 {
     consens_request_t *request = request_at(remote, time_s + NEAR_S);
     consens_future_t *future = consens_send(client, request);
-    if (!canvass_is_readable(consens_future_get(future))) { // in the future, or in a gap
+    // in the future, or in a gap
+    if (!cluster_query_is_readable(consens_future_get(future))) {
         consens_future_destroy(&future);
         request->base.past.at_s = 0;
         future = consens_send(client, request);
     }
     const struct consens_answer *end = consens_future_get(future);
-    struct near_writes near = {.end_revision =
-                                   canvass_is_readable(end) ? end->revision : UINT64_MAX};
+    struct near_writes near = {
+        .end_revision = cluster_query_is_readable(end) ? end->revision : UINT64_MAX};
     atomic_store(&near.is_complete, near.end_revision <= revision);
     consens_future_destroy(&future);
     consens_request_destroy(&request);
@@ -152,10 +155,10 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
         log_message("consens %s: --at: \"%.64s\" %s", remote->command, text, error.text);
         return CLI_USAGE;
     }
-    struct canvass canvass = {0};
+    struct cluster_query query = {0};
     consens_request_t *request = request_at(remote, time_s);
-    int code = request != NULL ? canvass_open(remote, &canvass) : CLI_USAGE;
-    code = code == CLI_OK ? ask(remote, &canvass, request, out_revision) : code;
+    int code = request != NULL ? cluster_query_open(remote, &query) : CLI_USAGE;
+    code = code == CLI_OK ? ask(remote, &query, request, out_revision) : code;
     if (code == CLI_OK) {
         log_message("consens %s: %s is revision %" PRIu64, remote->command,
                     local_time_format(time_s).text, *out_revision);
@@ -164,15 +167,15 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
             warn_of_near_writes(remote, client, time_s, *out_revision);
             consens_client_destroy(&client);
         }
-    } else if (canvass.has_listed && time_s > now_s) {
+    } else if (query.has_listed && time_s > now_s) {
         log_message("consens %s: %s lies ahead. For an earlier day, add the date, "
                     "or write \"yesterday 18:00\"",
                     remote->command, local_time_format(time_s).text);
-    } else if (canvass.has_listed) {
+    } else if (query.has_listed) {
         log_message("consens %s: no node that was reached can read at %s",
                     remote->command, local_time_format(time_s).text);
     }
-    canvass_close(&canvass);
+    cluster_query_close(&query);
     consens_request_destroy(&request);
     return code;
 }

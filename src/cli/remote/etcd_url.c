@@ -250,7 +250,7 @@ static bool prepare(const struct remote *remote, const char *list, struct etcd_u
 
 enum server { SERVER_SILENT, SERVER_ETCD, SERVER_NATIVE_PORT, SERVER_ETCD_PORT };
 
-struct sighting { // the data of one endpoint's task
+struct observation { // the data of one endpoint's task
     struct etcd_url url;
     enum fetch_outcome outcome;
     enum server server;
@@ -275,7 +275,7 @@ static bool is_from_etcd(struct etcd_url *url, const struct fetch_response *prob
 /* Runs on a task's thread. The etcd port's error for /-/live has a gRPC code. */
 static void look(void *data)
 {
-    struct sighting *seen = data;
+    struct observation *seen = data;
     struct fetch_response response;
     seen->outcome = fetch(&seen->url, &response, &seen->why);
     seen->has_alert = response.has_alert;
@@ -294,10 +294,10 @@ static void look(void *data)
 
 /*
  * Waits for the first node of consens in the list, but skips those that hang. Returns its index, or
- * `count` if there is none. `out_seen` gets the sightings that are complete.
+ * `count` if there is none. `out_seen` gets the observations that are complete.
  */
 static uint32_t
-await_node(struct task **tasks, uint32_t count, const struct sighting **out_seen)
+await_node(struct task **tasks, uint32_t count, const struct observation **out_seen)
 {
     const uint64_t patient_until_ms = clock_now_ms() + HEAD_START_MS;
     for (;; (void)poll(NULL, 0, POLL_MS)) {
@@ -326,7 +326,7 @@ await_node(struct task **tasks, uint32_t count, const struct sighting **out_seen
 
 /* No endpoint is a node of consens that responds. */
 static int
-give_up(const struct etcd_url *url, const struct sighting *const *seen, bool is_meant)
+give_up(const struct etcd_url *url, const struct observation *const *seen, bool is_meant)
 {
     struct error why = {0};
     bool is_all_etcd = true;
@@ -342,11 +342,11 @@ give_up(const struct etcd_url *url, const struct sighting *const *seen, bool is_
 
 /* Selects the node, and drops the members that are still etcd while a cluster is moving. */
 static int select_node(struct etcd_url *url,
-                       const struct sighting *const *seen,
+                       const struct observation *const *seen,
                        uint32_t index,
                        bool is_meant)
 {
-    const struct sighting *node = seen[index];
+    const struct observation *node = seen[index];
     const uint32_t count = url->endpoints.count;
     // ETCDCTL_CERT may be for another cluster. A native port refuses it, but needs none.
     bool is_inherited = url->request.certificate != url->remote->tls.certificate;
@@ -374,13 +374,13 @@ static int probe(struct etcd_url *url, bool is_meant)
 {
     const uint32_t count = url->endpoints.count;
     struct task *tasks[CONSENS_ENDPOINTS_MAX] = {0};
-    const struct sighting *seen[CONSENS_ENDPOINTS_MAX] = {0};
+    const struct observation *seen[CONSENS_ENDPOINTS_MAX] = {0};
     for (uint32_t i = 0; i < count; i++) {
-        tasks[i] = task_new(look, sizeof(struct sighting));
-        struct sighting *sighting = task_data(tasks[i]);
-        sighting->url = *url;
-        sighting->url.index = i;
-        (void)error_set(&sighting->why, "%s: no thread could be started for it",
+        tasks[i] = task_new(look, sizeof(struct observation));
+        struct observation *observation = task_data(tasks[i]);
+        observation->url = *url;
+        observation->url.index = i;
+        (void)error_set(&observation->why, "%s: no thread could be started for it",
                         url->endpoints.items[i].name);
         task_start(tasks[i]);
     }

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "cli/admin/snapshot_series.h"
 #include "cli/console.h"
-#include "cli/remote/canvass.h"
+#include "cli/remote/cluster_query.h"
 #include "cli/remote/local_time.h"
 
 #include <inttypes.h>
@@ -17,7 +17,7 @@ static int find(const struct remote *remote,
                 uint64_t revision,
                 struct series_backup *out)
 {
-    const uint64_t cluster = canvass_identify_anew(remote);
+    const uint64_t cluster = cluster_query_identify_anew(remote);
     if (cluster == 0) {
         log_message("consens %s: no node has told the cluster's ID, which selects the "
                     "backups in a directory. Name a backup's file instead",

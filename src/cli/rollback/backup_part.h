@@ -12,7 +12,8 @@
 
 /*
  * Appends the part of the range after the key `after` (empty: the first part), with the owners
- * of its keys. Returns the number of its keys. `cluster` is canvass_identify() of the receiver.
+ * of its keys. Returns the number of its keys. `cluster` is cluster_query_identify() of the
+ * receiver.
  */
 uint32_t backup_part_pack(struct cs_buffer *out,
                           const struct backup *backup,

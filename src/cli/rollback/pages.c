@@ -71,16 +71,15 @@ static int check_answer(const struct undo_pages *pages,
 /* Stays with the node that has the history, because that node keeps it for the next pages. */
 static int fetch(struct undo_pages *pages, struct cursor *cursor)
 {
-    struct canvass *canvass = &pages->canvass;
+    struct cluster_query *query = &pages->query;
     consens_request_t *request = request_page(pages, view_of_buffer(&cursor->after));
     const bool has_planner = pages->planner != NULL;
     consens_future_destroy(&cursor->future);
-    cursor->future =
-        consens_send(has_planner ? pages->planner : canvass->client, request);
+    cursor->future = consens_send(has_planner ? pages->planner : query->client, request);
     const struct consens_answer *answer = consens_future_get(cursor->future);
     if (!is_final(answer) && (has_planner || !answer->is_retryable)) {
-        pages->planner = canvass_ask(canvass, request, is_final, &cursor->future,
-                                     &(struct endpoint){0});
+        pages->planner = cluster_query_ask(query, request, is_final, &cursor->future,
+                                           &(struct endpoint){0});
         answer = consens_future_get(cursor->future);
     }
     consens_request_destroy(&request);
@@ -193,7 +192,7 @@ static int write_page(struct undo_pages *pages,
     fencing_add_outer(pages->fence, txn);
     (void)remote_set_options(&(struct remote){.values[OPTION_FENCE] = pages->fence}, txn);
     (void)remote_set_options(pages->remote, txn);
-    consens_future_t *future = remote_send(pages->canvass.client, txn);
+    consens_future_t *future = remote_send(pages->query.client, txn);
     const struct consens_answer *answer = consens_future_get(future);
     const bool is_full =
         answer->code == CONSENS_MEMORY_FULL || answer->code == CONSENS_DISK_FULL;
@@ -263,7 +262,7 @@ int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
 
 void undo_pages_fini(struct undo_pages *pages)
 {
-    canvass_close(&pages->canvass);
+    cluster_query_close(&pages->query);
     backup_fini(&pages->backup);
     buffer_fini(&pages->changes);
 }

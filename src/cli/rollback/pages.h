@@ -9,21 +9,21 @@
 #ifndef CONSENS_CLI_ROLLBACK_PAGES_H
 #define CONSENS_CLI_ROLLBACK_PAGES_H
 
-#include "cli/remote/canvass.h"
+#include "cli/remote/cluster_query.h"
 #include "cli/rollback/backup_part.h"
 #include "cli/rollback/report.h"
 
 struct undo_pages {
-    // The caller sets these, and opens the canvass.
+    // The caller sets these, and opens the query.
     const struct remote *remote; // the range, and the options that all requests share
     const char *fence;
     uint64_t revision;      // the option; 0: none
     struct undoing undoing; // without a state; the first page sets a missing as_of
     struct backup backup;   // its kv is NULL without one
-    struct canvass canvass;
+    struct cluster_query query;
     uint64_t cluster;
 
-    consens_client_t *planner;   // of the canvass; NULL: any node
+    consens_client_t *planner;   // of the query; NULL: any node
     enum consens_code last_code; // of the latest request for a page
     // The sum of undo_pages_preview(). With has_more it exceeds one transaction, and lacks changes.
     struct undo_page whole;

@@ -73,7 +73,7 @@ static int begin(struct rollback *rollback, const struct remote *given, char **p
         remote_read_number(given, OPTION_AS_OF, rule, &pages->undoing.as_of) &&
         remote_check_prefix(remote, *prefix);
     consens_request_destroy(&txn);
-    const int code = is_valid ? canvass_open(remote, &pages->canvass) : CLI_USAGE;
+    const int code = is_valid ? cluster_query_open(remote, &pages->query) : CLI_USAGE;
     if (is_valid && code != CLI_OK) {
         explain_port(remote);
     }
@@ -180,7 +180,7 @@ static int write_all(struct rollback *rollback)
         log_message("consens %s: nothing was written", remote->command);
     } else if (pages->last_code == CONSENS_CHANGES_LOST) {
         explain_failure(rollback);
-    } else if (canvass_is_replaced(remote, pages->cluster)) {
+    } else if (cluster_query_is_replaced(remote, pages->cluster)) {
         log_message(
             "consens %s: the cluster was replaced or restored, so this command "
             "cannot be continued. Check the nodes, and begin again with a preview",
@@ -208,8 +208,8 @@ static bool is_emptying(struct rollback *rollback)
     consens_request_set_limit(list, 1);
     consens_request_set_keys_only(list);
     consens_request_set_revision(list, pages->undoing.back_to);
-    consens_future_t *future = remote_send(
-        pages->planner != NULL ? pages->planner : pages->canvass.client, list);
+    consens_future_t *future =
+        remote_send(pages->planner != NULL ? pages->planner : pages->query.client, list);
     const bool is_empty = consens_future_get(future)->item_count == 0;
     consens_future_destroy(&future);
     return is_empty;
@@ -225,7 +225,7 @@ static int finish(struct rollback *rollback, int code)
         explain_failure(rollback);
     }
     if (code == CLI_OK && pages->backup.kv == NULL) {
-        pages->cluster = canvass_identify(pages->canvass.client);
+        pages->cluster = cluster_query_identify(pages->query.client);
         rollback->is_emptying = is_emptying(rollback);
     }
     if (code == CLI_OK && is_confirmed) {
@@ -258,7 +258,7 @@ static int load_backup(struct rollback *rollback, const char *path, uint64_t *re
     struct cs_buffer part = {0};
     *revision = found;
     rollback->confirmation.backup = path;
-    pages->cluster = canvass_identify(pages->canvass.client);
+    pages->cluster = cluster_query_identify(pages->query.client);
     rollback->is_emptying =
         backup_part_pack(&part, &pages->backup, 0, undo_pages_range(pages),
                          view_of(NULL, 0)) == 0;

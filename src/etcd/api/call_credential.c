@@ -112,7 +112,7 @@ void call_take_verdict(struct etcd_call *call,
 }
 
 /*
- * After a swap, clients still have etcd's login tokens. etcd ignores the token of a renewal, so
+ * After a takeover, clients still have etcd's login tokens. etcd ignores the token of a renewal, so
  * Patroni does not log in for one, but demotes its primary. It does repeat a renewal after
  * UNAVAILABLE, while its other thread logs in, and sends no token meanwhile.
  */

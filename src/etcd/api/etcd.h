@@ -87,7 +87,7 @@ const struct etcd_method *etcd_method_of_json(struct cs_view path);
 
 /* Calls for pages. They have no paths, take an empty request, and respond through extend(). */
 extern const struct etcd_method etcd_metrics_page; // Prometheus's text format
-// One byte of enum cluster_trouble (wire/cluster.h). Only the full probe finds TROUBLE_UNREADY.
+// One byte of enum cluster_problem (wire/cluster.h). Only the full probe finds PROBLEM_UNREADY.
 extern const struct etcd_method etcd_local_probe;
 extern const struct etcd_method etcd_full_probe;
 // A native backup. These announce its size, and pause while the sink is full.

@@ -84,19 +84,19 @@ const struct etcd_method etcd_metrics_page = {
 
 /* ---- health checks ---- */
 
-/* Replies with one byte of enum cluster_trouble, which the gateway turns into a health page. */
+/* Replies with one byte of enum cluster_problem, which the gateway turns into a health page. */
 static void
 take_report(struct etcd_call *call, void *context, const struct response *response)
 {
     (void)context;
-    uint8_t *troubles = call->state;
+    uint8_t *problems = call->state;
     struct cluster_report report;
     struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
     if (out != NULL) {
         bool is_unpacked = cluster_report_unpack(response->result.value, &report);
         CHECK(is_unpacked);
-        *troubles |= (uint8_t)report.troubles;
-        buffer_append(out, troubles, 1);
+        *problems |= (uint8_t)report.problems;
+        buffer_append(out, problems, 1);
     }
     call_end(call, FAILURE_NONE);
 }
@@ -119,8 +119,8 @@ static void
 take_readiness(struct etcd_call *call, void *context, const struct response *response)
 {
     (void)context;
-    uint8_t *troubles = call->state;
-    *troubles = response->result.status == CS_OK ? 0 : TROUBLE_UNREADY;
+    uint8_t *problems = call->state;
+    *problems = response->result.status == CS_OK ? 0 : PROBLEM_UNREADY;
     ask_report(call, NULL);
 }
 

@@ -448,9 +448,9 @@ static void put_probe(struct exchange *exchange)
     const struct health_probe *probe = &exchange->target.probe;
     const struct json_call *json_call = &exchange->json_call;
     bool has_result = json_call->has_ended && json_call->code == ETCD_OK;
-    uint32_t troubles =
-        has_result ? json_call->output.data[0] : TROUBLE_UNREADABLE | TROUBLE_UNREADY;
-    exchange->reply = probes_reply(probe, troubles, &exchange->body);
+    uint32_t problems =
+        has_result ? json_call->output.data[0] : PROBLEM_UNREADABLE | PROBLEM_UNREADY;
+    exchange->reply = probes_reply(probe, problems, &exchange->body);
     if (probe->is_json) {
         etcd_count_health(exchange->session->gateway->etcd,
                           exchange->reply.status == 200);

@@ -11,20 +11,20 @@
 struct check {
     const char *root;
     const char *name;  // in its path, and for `exclude`
-    uint32_t troubles; // with which it fails
+    uint32_t problems; // with which it fails
     const char *reason;
 };
 
 // A node whose data differs halts, so data_corruption never fails. Neither does /livez: a restart
 // does not help a node that is loading or has lost its quorum.
 static const struct check CHECKS[] = {
-    {"/health", "NOSPACE", TROUBLE_FULL, "ALARM NOSPACE"},
-    {"/health", NULL, TROUBLE_UNREADY, "RAFT NO LEADER"},
+    {"/health", "NOSPACE", PROBLEM_FULL, "ALARM NOSPACE"},
+    {"/health", NULL, PROBLEM_UNREADY, "RAFT NO LEADER"},
     {"/livez", "serializable_read", 0, NULL},
     {"/readyz", "data_corruption", 0, NULL},
-    {"/readyz", "serializable_read", TROUBLE_UNREADABLE, "the node has not caught up"},
-    {"/readyz", "linearizable_read", TROUBLE_UNREADY, "no leader"},
-    {"/readyz", "non_learner", TROUBLE_NO_VOTE, "not supported for learner"},
+    {"/readyz", "serializable_read", PROBLEM_UNREADABLE, "the node has not caught up"},
+    {"/readyz", "linearizable_read", PROBLEM_UNREADY, "no leader"},
+    {"/readyz", "non_learner", PROBLEM_NO_VOTE, "not supported for learner"},
 };
 
 enum { CHECK_COUNT = sizeof CHECKS / sizeof *CHECKS };
@@ -48,7 +48,7 @@ static bool has_value(struct cs_view query, const char *name, const char *wanted
 static bool is_excluded(const struct check *check, struct cs_view query)
 {
     return (check->name != NULL && has_value(query, "exclude", check->name)) ||
-           (check->troubles == TROUBLE_UNREADY &&
+           (check->problems == PROBLEM_UNREADY &&
             has_value(query, "serializable", "true"));
 }
 
@@ -83,30 +83,30 @@ bool probes_find(struct cs_view path, struct cs_view query, struct health_probe 
 // The cheapest call that answers the checks. NULL: none can fail, so the engine is not asked.
 const struct etcd_method *probes_method_of(const struct health_probe *probe)
 {
-    uint32_t troubles = 0;
+    uint32_t problems = 0;
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
-        troubles |= (probe->checks >> i & 1u) != 0 ? CHECKS[i].troubles : 0;
+        problems |= (probe->checks >> i & 1u) != 0 ? CHECKS[i].problems : 0;
     }
-    return (troubles & TROUBLE_UNREADY) != 0 ? &etcd_full_probe
-           : troubles != 0                   ? &etcd_local_probe
+    return (problems & PROBLEM_UNREADY) != 0 ? &etcd_full_probe
+           : problems != 0                   ? &etcd_local_probe
                                              : NULL;
 }
 
 // True if the check counts for this probe. Unlike etcd's learners, a replica serves all requests,
 // so /readyz does not ask for its vote.
-static bool is_made(const struct health_probe *probe, uint32_t index, uint32_t troubles)
+static bool is_made(const struct health_probe *probe, uint32_t index, uint32_t problems)
 {
-    bool is_replica = (troubles & (TROUBLE_NO_VOTE | TROUBLE_JOINING)) == TROUBLE_NO_VOTE;
+    bool is_replica = (problems & (PROBLEM_NO_VOTE | PROBLEM_JOINING)) == PROBLEM_NO_VOTE;
     return (probe->checks >> index & 1u) != 0 &&
-           (probe->is_single || !is_replica || CHECKS[index].troubles != TROUBLE_NO_VOTE);
+           (probe->is_single || !is_replica || CHECKS[index].problems != PROBLEM_NO_VOTE);
 }
 
 static void
-put_lines(const struct health_probe *probe, uint32_t troubles, struct cs_buffer *out)
+put_lines(const struct health_probe *probe, uint32_t problems, struct cs_buffer *out)
 {
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
-        bool has_failed = (CHECKS[i].troubles & troubles) != 0;
-        if (is_made(probe, i, troubles)) {
+        bool has_failed = (CHECKS[i].problems & problems) != 0;
+        if (is_made(probe, i, problems)) {
             text_append(out, has_failed ? "[-]" : "[+]");
             text_append(out, CHECKS[i].name);
             text_append(out, has_failed ? " failed: " : " ok");
@@ -117,10 +117,10 @@ put_lines(const struct health_probe *probe, uint32_t troubles, struct cs_buffer 
 }
 
 // NULL: all checks pass.
-static const char *find_reason(const struct health_probe *probe, uint32_t troubles)
+static const char *find_reason(const struct health_probe *probe, uint32_t problems)
 {
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
-        if (is_made(probe, i, troubles) && (CHECKS[i].troubles & troubles) != 0) {
+        if (is_made(probe, i, problems) && (CHECKS[i].problems & problems) != 0) {
             return CHECKS[i].reason;
         }
     }
@@ -128,9 +128,9 @@ static const char *find_reason(const struct health_probe *probe, uint32_t troubl
 }
 
 struct http_reply
-probes_reply(const struct health_probe *probe, uint32_t troubles, struct cs_buffer *body)
+probes_reply(const struct health_probe *probe, uint32_t problems, struct cs_buffer *body)
 {
-    const char *reason = find_reason(probe, troubles);
+    const char *reason = find_reason(probe, problems);
     if (probe->is_json) {
         text_append(body, reason == NULL ? "{\"health\":\"true\",\"reason\":\""
                                          : "{\"health\":\"false\",\"reason\":\"");
@@ -138,7 +138,7 @@ probes_reply(const struct health_probe *probe, uint32_t troubles, struct cs_buff
         text_append(body, "\"}");
     } else {
         if (reason != NULL || probe->is_verbose) {
-            put_lines(probe, troubles, body);
+            put_lines(probe, problems, body);
         }
         text_append(body, reason == NULL ? "ok\n" : "\n");
     }

@@ -18,10 +18,10 @@ struct health_probe {
 
 /* False: the path is no health check. */
 bool probes_find(struct cs_view path, struct cs_view query, struct health_probe *out);
-/* The call that finds the node's troubles. NULL: the reply does not depend on them. */
+/* The call that finds the node's health problems. NULL: the reply does not depend on them. */
 const struct etcd_method *probes_method_of(const struct health_probe *probe);
-/* `troubles` is of enum cluster_trouble. The reply's body is in `body`. */
+/* `problems` is of enum cluster_problem. The reply's body is in `body`. */
 struct http_reply
-probes_reply(const struct health_probe *probe, uint32_t troubles, struct cs_buffer *body);
+probes_reply(const struct health_probe *probe, uint32_t problems, struct cs_buffer *body);
 
 #endif

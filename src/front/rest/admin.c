@@ -118,7 +118,7 @@ bool admin_serve_version(struct exchange *exchange)
 static bool edit_address(const void *context,
                          const char *field,
                          size_t member_count,
-                         char text[CARD_ADDRESS_BYTES])
+                         char text[MEMBER_ADDRESS_BYTES])
 {
     const struct exchange *exchange = context;
     const struct http_request *request = exchange->request;

@@ -177,9 +177,9 @@ static void insert(struct users *users, struct stored *stored)
     for (size_t i = 0; i < USERS_INDEXES; i++) {
         struct user_link *link = &stored->in[i];
         link->stored = stored;
-        const struct user_link *twin =
+        const struct user_link *duplicate =
             link->key.bytes > 0 ? RB_INSERT(user_tree, &users->trees[i], link) : NULL;
-        CHECK(twin == NULL);
+        CHECK(duplicate == NULL);
     }
     users->count++;
     users->bytes += HEAD_BYTES + stored->bytes;

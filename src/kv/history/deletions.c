@@ -58,8 +58,9 @@ void deletions_add(struct deletions *deletions,
                                   .reason = reason,
                                   .key_bytes = (uint32_t)key.bytes};
     memcpy(deletion->key, key.data, key.bytes);
-    const struct deletion *twin = RB_INSERT(deletion_tree, &deletions->tree, deletion);
-    CHECK(twin == NULL); // deletions_drop()
+    const struct deletion *duplicate =
+        RB_INSERT(deletion_tree, &deletions->tree, deletion);
+    CHECK(duplicate == NULL); // deletions_drop()
     TAILQ_INSERT_TAIL(&deletions->queue, deletion, by_revision);
     deletions->bytes += sizeof *deletion + key.bytes;
     while (deletions->bytes > LIMIT_DELETIONS_BYTES) {

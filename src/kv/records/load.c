@@ -63,8 +63,8 @@ static bool load_lease(struct leases *leases, struct cs_view fields)
     if (!kv_record_take_lease(fields, &terms)) {
         return false;
     }
-    const struct lease *twin = leases_find(leases, terms.id);
-    if (twin != NULL && twin->terms.ttl_ms != 0) {
+    const struct lease *duplicate = leases_find(leases, terms.id);
+    if (duplicate != NULL && duplicate->terms.ttl_ms != 0) {
         return false;
     }
     (void)leases_add(leases, &terms);

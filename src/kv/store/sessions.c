@@ -178,8 +178,8 @@ static void add(struct sessions *sessions, const struct session *from)
 {
     struct session *session = alloc_bytes(sizeof *session);
     *session = *from;
-    const struct session *twin = RB_INSERT(session_tree, &sessions->tree, session);
-    CHECK(twin == NULL);
+    const struct session *duplicate = RB_INSERT(session_tree, &sessions->tree, session);
+    CHECK(duplicate == NULL);
     TAILQ_INSERT_TAIL(&sessions->used, session, by_use);
     join_holder(sessions, session);
     sessions->count++;

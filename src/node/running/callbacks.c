@@ -16,11 +16,11 @@ static uint32_t level_of(const struct engine *engine)
     return kv_level(replica_state(engine->replica));
 }
 
-static void send_peer(void *context, uint32_t seat, struct cs_buffer *frame)
+static void send_peer(void *context, uint32_t member, struct cs_buffer *frame)
 {
     struct engine *engine = context;
     realm_label(&engine->realm, level_of(engine), frame);
-    peers_send_buffer(engine->peers, seat, frame);
+    peers_send_buffer(engine->peers, member, frame);
 }
 
 static bool should_attach(size_t payload_bytes)
@@ -29,19 +29,19 @@ static bool should_attach(size_t payload_bytes)
 }
 
 static void send_attached(void *context,
-                          uint32_t seat,
+                          uint32_t member,
                           struct cs_buffer *frame,
                           struct shared *attachment)
 {
     struct engine *engine = context;
     realm_label(&engine->realm, level_of(engine), frame);
-    peers_send_attached(engine->peers, seat, view_of_buffer(frame), attachment);
+    peers_send_attached(engine->peers, member, view_of_buffer(frame), attachment);
 }
 
-static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
+static void send_urgent(void *context, uint32_t member, struct cs_view frame)
 {
     struct engine *engine = context;
-    peers_send_urgent(engine->peers, seat,
+    peers_send_urgent(engine->peers, member,
                       realm_label_copy(&engine->realm, level_of(engine), frame));
 }
 
@@ -51,10 +51,10 @@ static void reply_peer(void *context, struct cs_view frame)
     peers_reply(engine->peers, realm_label_copy(&engine->realm, level_of(engine), frame));
 }
 
-static void route(void *context, uint32_t seat, const char *name, const char *address)
+static void route(void *context, uint32_t member, const char *name, const char *address)
 {
     struct engine *engine = context;
-    peers_route(engine->peers, seat, name, address);
+    peers_route(engine->peers, member, name, address);
 }
 
 static void append_log(void *context, struct queued_record **record)
@@ -135,10 +135,10 @@ static void audit(void *context, enum log_share share, const char *line)
     log_audit(share, line);
 }
 
-static void store_book(void *context, const struct address_book *book)
+static void store_address_book(void *context, const struct address_book *address_book)
 {
     struct engine *engine = context;
-    struct address_book noted = *book;
+    struct address_book noted = *address_book;
     member_index_note_listed(engine->settings, &noted);
     members_writer_put(&engine->members_writer, &noted);
 }
@@ -147,14 +147,14 @@ static void trace(void *context, const struct paxos_trace *trace)
 {
     const struct engine *engine = context;
     const char *peer =
-        trace->peer < NO_SEAT ? replica_name(engine->replica, trace->peer) : "-";
+        trace->peer < NO_MEMBER ? replica_name(engine->replica, trace->peer) : "-";
     log_line(LOG_LEVEL_INFO, "event=%s ballot=%u.%u.%u slot=%llu peer=%s",
              paxos_trace_name(trace->kind), trace->ballot.epoch, trace->ballot.round,
              trace->ballot.node, (unsigned long long)trace->slot, peer);
     // A node that joins an existing cluster starts as a learner.
     if (trace->kind == PAXOS_TRACE_STARTED && trace->ballot.round == 0 &&
         engine->settings->is_join && !origin_is_one(engine->recovery.base.origin) &&
-        paxos_config_of(replica_core(engine->replica))->is_guest == 0) {
+        paxos_config_of(replica_core(engine->replica))->is_joining == 0) {
         log_line(
             LOG_LEVEL_WARN,
             "event=formed_anew meaning=\"JOIN was set, but the data directories of all "
@@ -199,7 +199,7 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
         .order_snapshot = order_snapshot,
         .limit_log = limit_log,
         .set_base = set_base,
-        .store_book = store_book,
+        .store_address_book = store_address_book,
         .trace = trace,
         .begun = is_traced ? step_begun : NULL,
         .stepped = is_traced ? stepped : NULL,
@@ -219,10 +219,10 @@ static void describe(void *engine, struct security_stats *out)
     out->warnings[NODE_STATS_WARNING_CLUSTERS] =
         own->starting->warnings[WARNING_OF_CLUSTERS];
     descriptors_explain(&out->warnings[NODE_STATS_WARNING_FILES]);
-    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        const struct peers_sent sent = peers_sent_to(own->peers, seat);
-        out->peer_sent_bytes[seat] = sent.bytes;
-        out->peer_dropped_frames[seat] = sent.dropped_frames;
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        const struct peers_sent sent = peers_sent_to(own->peers, member);
+        out->peer_sent_bytes[member] = sent.bytes;
+        out->peer_dropped_frames[member] = sent.dropped_frames;
     }
 }
 

@@ -318,9 +318,9 @@ static void drain_frames(struct engine *engine)
 
 static void drain_lost_peers(struct engine *engine)
 {
-    uint32_t seat = 0;
-    while (peers_receive_lost(engine->peers, &seat)) {
-        replica_on_peer_lost(engine->replica, seat, clock_now_ms());
+    uint32_t member = 0;
+    while (peers_receive_lost(engine->peers, &member)) {
+        replica_on_peer_lost(engine->replica, member, clock_now_ms());
     }
 }
 
@@ -457,13 +457,13 @@ static void halt(struct engine *engine)
     struct error why = {0};
     uint32_t reason = replica_halt(engine->replica);
     bool is_removed = reason == PAXOS_HALT_REMOVED;
-    bool is_reseated = reason == PAXOS_HALT_RESEATED;
+    bool has_new_index = reason == PAXOS_HALT_NEW_INDEX;
     bool is_clone =
-        reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
+        reason == PAXOS_HALT_CLONE && engine->membership.layout.home.has_moved;
     bool rejoins = is_removed && starting_rejoins(engine->starting);
     bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
     halt_message_halt(engine, &why);
-    enum log_level level = is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR;
+    enum log_level level = is_removed || has_new_index ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR;
     log_line(level, "event=halt reason=%s", paxos_halt_name(reason));
     if (!rejoins) {
         log_text(level, "%s", why.text);
@@ -472,7 +472,7 @@ static void halt(struct engine *engine)
         finish_responses(engine);
     }
     routers_leave(engine);
-    bool goes_on = rejoins || is_reseated || (paxos_halt_is_stale(reason) && !is_clone);
+    bool goes_on = rejoins || has_new_index || (paxos_halt_is_stale(reason) && !is_clone);
     engine->exit_code = goes_on      ? ENGINE_EXIT_AGAIN
                         : is_removed ? ENGINE_EXIT_REMOVED
                         : is_refused ? ENGINE_EXIT_REFUSED

@@ -16,10 +16,10 @@ static const char *own_name(const struct engine *engine)
 static void explain_misnamed(const struct engine *engine, struct error *out)
 {
     const struct address_book *stored = &engine->membership.sources.stored;
-    const char *owner = stored->cards[stored->own_seat].name;
+    const char *owner = stored->infos[stored->own_index].name;
     (void)error_set(out, "the data directory %s does not belong to %s",
                     engine->settings->data_directory, own_name(engine));
-    if (engine->membership.sources.is_reseated) {
+    if (engine->membership.sources.has_new_index) {
         error_add(out,
                   " any longer: that node has left the cluster and joined again. Move "
                   "it aside, and start with --join");
@@ -39,7 +39,7 @@ void halt_message_misplaced(const struct engine *engine, struct error *out)
     const struct settings *settings = engine->settings;
     uint32_t member_count = engine->recovery.core.config.member_count;
     if (engine->recovery.core.config.generation > 0 ||
-        engine->membership.sources.is_reseated) {
+        engine->membership.sources.has_new_index) {
         explain_misnamed(engine, out);
         return;
     }
@@ -103,16 +103,17 @@ void halt_message_stale_start(const struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     const struct wal_recovery *recovery = &engine->recovery;
-    bool is_learner = recovery->core.config.is_guest != 0;
+    bool is_learner = recovery->core.config.is_joining != 0;
     const char *why = recovery->staleness != WAL_STALE_NONE
                           ? recovery->message
                           : "this data directory may be out of date";
     struct error peers = {0};
-    const struct seating *seating = &engine->membership.seating;
-    uint32_t own = 1u << seating->book.own_seat;
-    member_index_add_names(&seating->book, seating->members & ~own, &peers);
-    bool is_admitted = memcmp(&recovery->core.config.incarnation[seating->book.own_seat],
-                              &recovery->incarnation, sizeof recovery->incarnation) == 0;
+    const struct member_layout *layout = &engine->membership.layout;
+    uint32_t own = 1u << layout->address_book.own_index;
+    member_index_add_names(&layout->address_book, layout->members & ~own, &peers);
+    bool is_admitted =
+        memcmp(&recovery->core.config.incarnation[layout->address_book.own_index],
+               &recovery->incarnation, sizeof recovery->incarnation) == 0;
     if (is_learner && is_admitted && recovery->core.config.generation > 0) {
         log_line(LOG_LEVEL_INFO, "event=guest staleness=%u", recovery->staleness);
     } else if (is_learner && paxos_config_voters(&recovery->core.config) == own) {
@@ -171,8 +172,8 @@ static const char *const HALTS[] = {
     "lost, so {node} stops. Keep the data directories of all nodes unchanged, and "
     "never replace one with an older copy, which could lose more writes. To continue, "
     "stop each node, and " WAL_RESCUE,
-[PAXOS_HALT_RESEATED] =
-    "{node} restarts to join with the member index {seat}",
+[PAXOS_HALT_NEW_INDEX] =
+    "{node} restarts to join with the member index {index}",
 [PAXOS_HALT_CALLED] =
     "{node} runs as a cluster of one, but nodes of another cluster know it as their "
     "member: it has taken that member's address, or its data directory ({directory}) "
@@ -213,7 +214,7 @@ static const char *const HALTS[] = {
 [PAXOS_HALT_REPLACED] = STALE(
     "another directory has taken its place in the cluster. If this is the old machine "
     "of a node that was moved, shut it down"),
-[PAXOS_HALT_TWIN] = STALE(
+[PAXOS_HALT_CLONE] = STALE(
     "another process is running on a copy of it. Stop the one that you do not need"),
 [PAXOS_HALT_AMNESIA] = STALE(
     "the disk was rolled back, lost synced writes, or is a copy"),
@@ -243,7 +244,8 @@ void halt_message_clone(const struct engine *engine, struct error *out)
         "cluster, list all of them with their new addresses in their configuration "
         "file. To move %s here, stop the original first, and start with an empty "
         "directory or a new volume, and --join=URL",
-        engine->settings->data_directory, own, stored->cards[stored->own_seat].peer, own);
+        engine->settings->data_directory, own, stored->infos[stored->own_index].peer,
+        own);
 }
 
 /*
@@ -252,19 +254,20 @@ void halt_message_clone(const struct engine *engine, struct error *out)
 static void fill_in(const struct engine *engine, const char *text, struct error *out)
 {
     const struct settings *settings = engine->settings;
-    uint32_t seat = replica_halt_peer(engine->replica);
-    const char *peer = seat < NO_SEAT ? replica_card(engine->replica, seat)->name : "";
+    uint32_t member = replica_halt_peer(engine->replica);
+    const char *peer =
+        member < NO_MEMBER ? replica_member_info(engine->replica, member)->name : "";
     struct error texts[3] = {0};
     cs_slot first = 0;
     cs_slot last = 0;
     replica_lost_slots(engine->replica, &first, &last);
     error_add(&texts[0], "%llu to %llu", (unsigned long long)first,
               (unsigned long long)last);
-    error_add(&texts[1], "%u", seat);
+    error_add(&texts[1], "%u", member);
     disk_facts_add_way_in(settings, &texts[2]);
     const struct start_word words[] = {
         {"lost", texts[0].text},
-        {"seat", texts[1].text},
+        {"index", texts[1].text},
         {"join", texts[2].text},
         {"node", own_name(engine)},
         {"peer",
@@ -283,7 +286,7 @@ void halt_message_halt(const struct engine *engine, struct error *out)
     uint32_t halt = replica_halt(engine->replica);
     if (halt == PAXOS_HALT_UNREADABLE) {
         halt_message_unreadable(engine, replica_applied(engine->replica) + 1, out);
-    } else if (halt == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved) {
+    } else if (halt == PAXOS_HALT_CLONE && engine->membership.layout.home.has_moved) {
         halt_message_clone(engine, out);
     } else {
         CHECK(halt < sizeof HALTS / sizeof *HALTS && HALTS[halt] != NULL);

@@ -21,15 +21,15 @@ static void run_job(void *data)
 
 void members_writer_load(struct members_writer *writer,
                          const struct files *files,
-                         struct address_book *out_book)
+                         struct address_book *out_address_book)
 {
     struct cs_buffer content = {0};
     writer->files = files;
     bool is_present = members_file_read(files, &content);
-    if (is_present && address_book_unpack(view_of_buffer(&content), out_book)) {
-        address_book_pack(&writer->newest, out_book);
+    if (is_present && address_book_unpack(view_of_buffer(&content), out_address_book)) {
+        address_book_pack(&writer->newest, out_address_book);
     } else {
-        memset(out_book, 0, sizeof *out_book);
+        memset(out_address_book, 0, sizeof *out_address_book);
     }
     if (is_present && writer->newest.bytes == 0) {
         log_line(
@@ -41,19 +41,21 @@ void members_writer_load(struct members_writer *writer,
 }
 
 /* Writes the file `members` at once and durably, for a directory on which no node runs yet. */
-int members_writer_write(const struct files *files, const struct address_book *book)
+int members_writer_write(const struct files *files,
+                         const struct address_book *address_book)
 {
     struct cs_buffer packed = {0};
-    address_book_pack(&packed, book);
+    address_book_pack(&packed, address_book);
     int error = members_file_write(files, view_of_buffer(&packed));
     buffer_fini(&packed);
     return error;
 }
 
-void members_writer_put(struct members_writer *writer, const struct address_book *book)
+void members_writer_put(struct members_writer *writer,
+                        const struct address_book *address_book)
 {
     struct cs_buffer packed = {0};
-    address_book_pack(&packed, book);
+    address_book_pack(&packed, address_book);
     writer->is_dirty |=
         view_compare(view_of_buffer(&packed), view_of_buffer(&writer->newest)) != 0;
     buffer_fini(&writer->newest);
@@ -62,11 +64,11 @@ void members_writer_put(struct members_writer *writer, const struct address_book
 
 void members_writer_note_stop(struct members_writer *writer, uint64_t boot)
 {
-    struct address_book book;
+    struct address_book address_book;
     if (writer->newest.bytes > 0 &&
-        address_book_unpack(view_of_buffer(&writer->newest), &book)) {
-        address_book_note_stop(&book, boot);
-        members_writer_put(writer, &book);
+        address_book_unpack(view_of_buffer(&writer->newest), &address_book)) {
+        address_book_note_stop(&address_book, boot);
+        members_writer_put(writer, &address_book);
     }
 }
 
@@ -131,9 +133,9 @@ void members_writer_fini(struct members_writer *writer)
 }
 
 /* Reads the file `members` for a caller that needs no background writer. */
-void members_writer_read(const struct files *files, struct address_book *out_book)
+void members_writer_read(const struct files *files, struct address_book *out_address_book)
 {
     struct members_writer writer = {0};
-    members_writer_load(&writer, files, out_book);
+    members_writer_load(&writer, files, out_address_book);
     members_writer_fini(&writer);
 }

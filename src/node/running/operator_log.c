@@ -11,13 +11,13 @@ enum {
     SNAPSHOTS_EVERY_MS = 60 * 1000, // minimum interval between snapshot summaries
 };
 
-/* Lists the members in the bit mask `seats`: "n1,n3". */
-static void list_names(const struct replica *replica, uint32_t seats, struct error *out)
+/* Lists the members in the bit mask `members`: "n1,n3". */
+static void list_names(const struct replica *replica, uint32_t members, struct error *out)
 {
-    MEMBER_SET_FOREACH(seat, seats)
+    MEMBER_SET_FOREACH(member, members)
     {
         error_add(out, "%s%s", out->text[0] != '\0' ? "," : "",
-                  replica_name(replica, seat));
+                  replica_name(replica, member));
     }
 }
 

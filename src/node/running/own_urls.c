@@ -20,10 +20,10 @@ struct own_urls own_urls_of(const struct settings *settings)
     // While `insecure` is set, the clients that do not use TLS yet must keep working.
     bool is_secure = settings_security(settings) == SETTINGS_SECURE;
     struct own_urls urls = {0};
-    char on_card[SETTINGS_TEXT_BYTES];
+    char on_info[SETTINGS_TEXT_BYTES];
     members_etcd_url(own, is_secure ? "https://" : "http://", urls.inner_etcd);
     split(own->etcd_advertise, urls.inner_etcd, urls.etcd);
     members_client_endpoint(own, urls.inner_client);
-    split(own->client_advertise, urls.inner_client, on_card);
+    split(own->client_advertise, urls.inner_client, on_info);
     return urls;
 }

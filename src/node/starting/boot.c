@@ -127,9 +127,9 @@ static void log_adoption(const struct engine *engine)
 static void fill_wal_settings(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    uint32_t seat = 0;
+    uint32_t member = 0;
     uint32_t founder_count =
-        member_index_count_founders(&engine->membership.sources, &seat);
+        member_index_count_founders(&engine->membership.sources, &member);
     engine->wal_settings = (struct wal_settings){
         .segment_bytes = engine->settings->log_segment_bytes,
         .ready_segments = READY_SEGMENTS,
@@ -141,8 +141,8 @@ static void fill_wal_settings(struct engine *engine)
         .is_alone = founder_count == 1 && !settings->is_join,
         .boot_step = 1 + (entropy_draw_u64() >> (64 - BOOT_STEP_BITS)),
         .fresh_incarnation = directory_draw_id(),
-        .seat = seat,
-        .name = card_name_digest(settings->nodes[settings->node_index].name),
+        .member_index = member,
+        .name = member_name_digest(settings->nodes[settings->node_index].name),
         .adopts = engine->settings->is_adopt,
         .adopts_once = engine->settings->adopts_once,
         .is_restart = starting_has(engine->starting, WAS_RUN),
@@ -161,13 +161,13 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
         return exit_code_of(status);
     }
     log_damage(engine);
-    enum engine_exit code = starting_seat(engine, out_error);
+    enum engine_exit code = starting_choose_index(engine, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
     if (recovery->core.config.member_count > 0 && !engine->settings->as_etcd.is_on &&
         !starting_has(engine->starting, WAS_RUN)) {
-        membership_warn_of_other_list(engine->settings, &engine->membership.seating);
+        membership_warn_of_other_list(engine->settings, &engine->membership.layout);
     }
     bootstrap_prepare(engine);
     if (recovery->fault_count > 0 && engine_count_members(engine) == 1) {
@@ -220,8 +220,8 @@ static struct paxos_id draw_cluster_id(const struct engine *engine)
         return origin_mark_empty(directory_draw_id());
     }
     uint64_t site = 0;
-    for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
-        const char *address = engine->settings->nodes[seat].peer_advertise;
+    for (uint32_t member = 0; member < engine->settings->node_count; member++) {
+        const char *address = engine->settings->nodes[member].peer_advertise;
         site = digest_128(address, strlen(address), site).low;
     }
     return origin_draw_cluster_id(origin, site, clock_wall_us(), directory_draw_id());
@@ -231,10 +231,10 @@ static void fill_core_settings(const struct engine *engine,
                                struct paxos_settings *out_settings)
 {
     const struct settings *settings = engine->settings;
-    const struct seating *seating = &engine->membership.seating;
+    const struct member_layout *layout = &engine->membership.layout;
     *out_settings = (struct paxos_settings){
-        .seat = seating->book.own_seat,
-        .member_count = seating->member_count,
+        .member_index = layout->address_book.own_index,
+        .member_count = layout->member_count,
         .incarnation = engine->recovery.incarnation,
         .fresh_cluster_id = draw_cluster_id(engine),
         .origin = engine->recovery.base.origin,
@@ -250,8 +250,8 @@ static void fill_core_settings(const struct engine *engine,
         .ring_bytes = LIMIT_RING_BYTES,
         .message_entries = LIMIT_MESSAGE_ENTRIES,
         .message_bytes = LIMIT_MESSAGE_BYTES,
-        .joins = seating->joins,
-        .has_moved = seating->home.has_moved,
+        .joins = layout->joins,
+        .has_moved = layout->home.has_moved,
         .is_replica = settings->is_replica,
         .restores = starting_has(engine->starting, SET_RESTORE) ||
                     (!engine->starting->may_found &&
@@ -260,7 +260,7 @@ static void fill_core_settings(const struct engine *engine,
         .adopts = engine->recovery.is_adopted,
     };
     paxos_set_timers(out_settings, (uint32_t)settings->heartbeat_ms);
-    memcpy(out_settings->names, seating->names, sizeof seating->names);
+    memcpy(out_settings->names, layout->names, sizeof layout->names);
     log_line(LOG_LEVEL_INFO, "event=seed value=%llu",
              (unsigned long long)out_settings->seed);
 }
@@ -379,8 +379,8 @@ static enum engine_exit replay_some(struct engine *engine,
 static void create_replica(struct engine *engine, const struct kv *kv)
 {
     struct replica_settings settings = {
-        .book = &engine->membership.seating.book,
-        .stopped = engine->membership.seating.home.stopped,
+        .address_book = &engine->membership.layout.address_book,
+        .stopped = engine->membership.layout.home.stopped,
         .requests_waiting_max = LIMIT_REQUESTS_WAITING,
         .request_bytes_waiting_max = LIMIT_REQUEST_BYTES_WAITING,
         .batch_commands_max = LIMIT_BATCH_COMMANDS,
@@ -397,7 +397,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
                                                       : NULL,
-        .swap_advice = engine->starting->warnings[WARNING_OF_SWAP].text,
+        .takeover_advice = engine->starting->warnings[WARNING_OF_TAKEOVER].text,
         .expects_returning = engine->settings->is_rejoin,
         .rejoin.is_replaced = starting_has(engine->starting, DISK_REPLACED),
         .is_unlisted = engine->settings->is_unlisted,

@@ -98,7 +98,7 @@ struct service_callbacks callbacks_of_service(struct engine *engine);
 
 /* Creates and locks the data directory. Fails if it records an earlier halt. */
 enum engine_exit boot_open_directory(struct engine *engine, struct error *out_error);
-/* Recovers the log, and finds this node's seat. */
+/* Recovers the log, and finds this node's member index. */
 enum engine_exit boot_open_log(struct engine *engine, struct error *out_error);
 /* Creates the replica and the service, loads the snapshot and replays the log. */
 enum engine_exit

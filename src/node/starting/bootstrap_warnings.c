@@ -95,7 +95,7 @@ static bool explain_alone(const struct engine *engine, struct error *out)
     if (!rejoin_is_missing(settings) || settings->faults != NULL) {
         return false;
     }
-    const struct address_book *book = replica_book(engine->replica);
+    const struct address_book *address_book = replica_address_book(engine->replica);
     const struct paxos_view *view = replica_view(engine->replica);
     struct rejoin_contact contacts[PAXOS_MEMBERS_MAX];
     uint32_t count = 0;
@@ -103,11 +103,11 @@ static bool explain_alone(const struct engine *engine, struct error *out)
     const uint32_t groups[] = {view->members & view->heard_mask,
                                view->members & ~view->heard_mask};
     for (size_t group = 0; group < sizeof groups / sizeof *groups; group++) {
-        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-            const struct card *card = &book->cards[seat];
-            if (mask_has(groups[group], seat) && seat != book->own_seat) {
+        for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+            const struct member_info *info = &address_book->infos[member];
+            if (mask_has(groups[group], member) && member != address_book->own_index) {
                 contacts[count++] =
-                    (struct rejoin_contact){card->name, card->http, card->peer};
+                    (struct rejoin_contact){info->name, info->http, info->peer};
             }
         }
     }
@@ -117,14 +117,15 @@ static bool explain_alone(const struct engine *engine, struct error *out)
 /* The operator who adds the second member reads this node's log, not the first member's. */
 static void remind_of_first_member(const struct engine *engine)
 {
-    const struct address_book *book = &engine->membership.seating.book;
-    uint32_t others = engine->membership.seating.members & ~(1u << book->own_seat);
+    const struct address_book *address_book = &engine->membership.layout.address_book;
+    uint32_t others =
+        engine->membership.layout.members & ~(1u << address_book->own_index);
     if (mask_count(others) == 1) {
         log_line(LOG_LEVEL_INFO,
                  "event=first_member_needs_join meaning=\"unless the settings of %s name "
                  "another member, it would found a new cluster after the loss of its "
                  "disk. Its status has the line to add\"",
-                 book->cards[__builtin_ctz(others)].name);
+                 address_book->infos[__builtin_ctz(others)].name);
     }
 }
 
@@ -189,13 +190,13 @@ static void explain_split(const struct engine *engine, struct error *out)
 void bootstrap_prepare(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    const struct address_book *book = &engine->membership.seating.book;
+    const struct address_book *address_book = &engine->membership.layout.address_book;
     struct bootstrap_warnings *warnings = &engine->bootstrap_warnings;
     if (engine->recovery.core.config.member_count > 0) {
         nearby_data_load(settings, &warnings->nearby);
         warnings->is_stored = true;
         atomic_store(&warnings->stage, BOOTSTRAP_FOUNDED); // or it has no such file
-    } else if (book->cards[book->own_seat].has_joined) {
+    } else if (address_book->infos[address_book->own_index].has_joined) {
         note_nearby(engine); // an earlier attempt to found may have left the file
         remind_of_first_member(engine);
     } else if (!origin_is_one(engine->recovery.base.origin)) {
@@ -224,7 +225,7 @@ void bootstrap_watch(struct engine *engine)
         warnings->has_logged_nearby = true;
         if (atomic_load(&warnings->stage) == BOOTSTRAP_OPEN) {
             atomic_store(&warnings->stage,
-                         config->is_guest != 0 ? BOOTSTRAP_JOINED : BOOTSTRAP_FOUNDED);
+                         config->is_joining != 0 ? BOOTSTRAP_JOINED : BOOTSTRAP_FOUNDED);
         }
         if (explain_nearby(engine, &warning)) {
             log_line(LOG_LEVEL_WARN, "event=founded_beside_data meaning=\"%s\"",

@@ -30,7 +30,7 @@ struct bootstrap_warnings {
     bool has_logged_alone;
 };
 
-/* Engine thread, once the node has its seat. */
+/* Engine thread, once the node has its member index. */
 void bootstrap_prepare(struct engine *engine);
 
 /* Engine thread, after each turn: logs each warning once. */

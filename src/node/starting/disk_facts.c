@@ -198,18 +198,18 @@ void disk_facts_add_way_in(const struct settings *settings, struct error *out)
         settings->nodes[settings->node_index].name, settings->as_etcd.peer_urls);
 }
 
-/* Lists the members of a mask for a message. Before the node runs, there is no book of names. */
+/* Lists the members of a mask for a message. Before the node runs, there is no address book. */
 static const char *
-format_names(const struct address_book *book, uint32_t seats, struct error *out)
+format_names(const struct address_book *address_book, uint32_t members, struct error *out)
 {
-    member_index_add_names(book, book != NULL ? seats : 0, out);
+    member_index_add_names(address_book, address_book != NULL ? members : 0, out);
     return out->text;
 }
 
 /* Words a refusal or warning with this node's paths and peers, and returns its exit code. */
 enum engine_exit disk_facts_explain(const struct disk_facts *found,
                                     enum start_reason reason,
-                                    const struct address_book *book,
+                                    const struct address_book *address_book,
                                     struct error *out)
 {
     const struct peer_facts *peer_facts = &found->peer_facts;
@@ -223,16 +223,18 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
         {"cluster", cluster.text},
         {"other",
          peer_facts->start.facts[DISK_REPLACED] ? found->successor.text : other.text},
-        {"newer", format_names(book, peer_facts->newer, &texts[1])},
-        {"unproven", format_names(book, peer_facts->unproven, &texts[2])},
-        {"unwilling", format_names(book, peer_facts->unwilling, &texts[3])},
-        {"unranked", format_names(book, peer_facts->swap.unranked, &texts[4])},
-        {"silent", format_names(book, peer_facts->swap.silent, &texts[5])},
-        {"formed", peer_facts->swap.formed != 0
-                       ? format_names(book, peer_facts->swap.formed, &texts[6])
-                       : "other members"},
-        {"best", format_names(book, 1u << peer_facts->swap.best, &texts[7])},
-        {"found", peer_facts->swap.data.text},
+        {"newer", format_names(address_book, peer_facts->newer, &texts[1])},
+        {"unproven", format_names(address_book, peer_facts->unproven, &texts[2])},
+        {"unwilling", format_names(address_book, peer_facts->unwilling, &texts[3])},
+        {"unranked",
+         format_names(address_book, peer_facts->takeover.unranked, &texts[4])},
+        {"silent", format_names(address_book, peer_facts->takeover.silent, &texts[5])},
+        {"formed",
+         peer_facts->takeover.formed != 0
+             ? format_names(address_book, peer_facts->takeover.formed, &texts[6])
+             : "other members"},
+        {"best", format_names(address_book, 1u << peer_facts->takeover.best, &texts[7])},
+        {"found", peer_facts->takeover.data.text},
         {"later", peer_facts->later.text},
         {"node", settings->nodes[settings->node_index].name},
         {"directory", settings->data_directory},

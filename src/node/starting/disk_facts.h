@@ -32,10 +32,10 @@ int disk_facts_note(struct disk_facts *found,
 /* Removes the note for another value of server/recover. Returns 0 or an errno. */
 int disk_facts_drop_outlived(const struct disk_facts *found, const struct files *files);
 
-/* `book` names the peers, and may be NULL before the node runs. */
+/* `address_book` names the peers, and may be NULL before the node runs. */
 enum engine_exit disk_facts_explain(const struct disk_facts *found,
                                     enum start_reason reason,
-                                    const struct address_book *book,
+                                    const struct address_book *address_book,
                                     struct error *out);
 /* Appends how an empty node joins a running cluster. */
 void disk_facts_add_way_in(const struct settings *settings, struct error *out);

@@ -61,7 +61,7 @@ static void follow_own_entry(struct engine *engine, const struct member_entry *e
     struct cs_view rest = entry->peer_urls;
     struct cs_view url = {0};
     while (entry_urls_take(&rest, &url)) {
-        char endpoint[CARD_ADDRESS_BYTES];
+        char endpoint[MEMBER_ADDRESS_BYTES];
         learner_admission_write_address(url, endpoint);
         bool is_served = serves(own_node(engine)->peer, endpoint);
         for (uint32_t i = 0; i < etcd->peer_listener_count; i++) {
@@ -87,7 +87,7 @@ static void try_listed(struct engine *engine, const char *name)
            entry_urls_take(&list, &item)) {
         if (view_begins_with(item, view_of_text(name)) && item.bytes > bytes &&
             item.data[bytes - 1] == '=') {
-            char endpoint[CARD_ADDRESS_BYTES];
+            char endpoint[MEMBER_ADDRESS_BYTES];
             learner_admission_write_address(
                 view_of(item.data + bytes, item.bytes - bytes), endpoint);
             (void)replica_tell_address(engine->replica, name, endpoint, false);
@@ -99,17 +99,17 @@ static void try_listed(struct engine *engine, const char *name)
 static void follow_updates(struct engine *engine)
 {
     struct replica *replica = engine->replica;
-    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
-        const struct card *card = replica_card(replica, seat);
-        char endpoint[CARD_ADDRESS_BYTES];
-        if (!learner_admission_find_update(replica, card, endpoint)) {
-            try_listed(engine, card->name);
-        } else if (seat == replica_book(replica)->own_seat) {
+    for (uint32_t member = 0; member < NO_MEMBER; member++) {
+        const struct member_info *info = replica_member_info(replica, member);
+        char endpoint[MEMBER_ADDRESS_BYTES];
+        if (!learner_admission_find_update(replica, info, endpoint)) {
+            try_listed(engine, info->name);
+        } else if (member == replica_address_book(replica)->own_index) {
             follow_own_entry(
                 engine, member_table_find_name(kv_member_table(replica_state(replica)),
-                                               view_of_text(card->name)));
+                                               view_of_text(info->name)));
         } else { // it is tried only while the member is silent (Z9)
-            (void)replica_tell_address(replica, card->name, endpoint, false);
+            (void)replica_tell_address(replica, info->name, endpoint, false);
         }
     }
 }

@@ -13,7 +13,7 @@ enum { MESSAGE_BYTES = 400, ID_BYTES = 16 };
 
 /* ---- the response ---- */
 
-/* False: it is no text. Bytes that a card or a terminal must not get become `other`. */
+/* False: it is no text. Bytes that member info or a terminal must not get become `other`. */
 static bool copy_text(const json_t *value, char other, char *out, size_t out_bytes)
 {
     struct cs_view text = in_json_view(value);
@@ -28,24 +28,24 @@ static bool copy_text(const json_t *value, char other, char *out, size_t out_byt
 
 static bool read_address(const json_t *member, const char *field, char *out)
 {
-    return copy_text(json_object_get(member, field), '?', out, CARD_ADDRESS_BYTES);
+    return copy_text(json_object_get(member, field), '?', out, MEMBER_ADDRESS_BYTES);
 }
 
-/* Without a seat, a member has that of its index. */
-static bool read_member(json_t *member, size_t index, struct address_book *book)
+/* Without the field `seat`, a member's index is its position in the list. */
+static bool read_member(json_t *member, size_t index, struct address_book *address_book)
 {
-    json_int_t seat = (json_int_t)index;
-    if (json_unpack(member, "{s?I}", "seat", &seat) != 0 || seat < 0 ||
-        seat >= PAXOS_MEMBERS_MAX) {
+    json_int_t member_index = (json_int_t)index;
+    if (json_unpack(member, "{s?I}", "seat", &member_index) != 0 || member_index < 0 ||
+        member_index >= PAXOS_MEMBERS_MAX) {
         return false;
     }
-    struct card *card = &book->cards[seat];
-    return copy_text(json_object_get(member, "name"), '?', card->name,
-                     sizeof card->name) &&
-           read_address(member, "peer", card->peer) &&
-           read_address(member, "url", card->http) &&
-           read_address(member, "client", card->client) &&
-           read_address(member, "client_secure", card->secure);
+    struct member_info *info = &address_book->infos[member_index];
+    return copy_text(json_object_get(member, "name"), '?', info->name,
+                     sizeof info->name) &&
+           read_address(member, "peer", info->peer) &&
+           read_address(member, "url", info->http) &&
+           read_address(member, "client", info->client) &&
+           read_address(member, "client_secure", info->secure);
 }
 
 static struct paxos_id read_id(const json_t *text)
@@ -80,7 +80,7 @@ static bool read_body(json_t *body, struct join_listing *out)
     }
     (void)copy_text(json_object_get(body, "node"), '?', out->node, sizeof out->node);
     for (size_t i = 0; is_valid && i < count; i++) {
-        is_valid = read_member(json_array_get(members, i), i, &out->book);
+        is_valid = read_member(json_array_get(members, i), i, &out->address_book);
     }
     return is_valid;
 }
@@ -252,24 +252,26 @@ enum fetch_outcome join_ask(const struct settings *settings,
     return best_outcome;
 }
 
-/* ---- the seat ---- */
+/* ---- the member index ---- */
 
-uint32_t join_find_seat(const struct address_book *book, const char *name)
+uint32_t join_find_index(const struct address_book *address_book, const char *name)
 {
-    uint32_t seat = 0;
-    while (seat < PAXOS_MEMBERS_MAX && strcmp(book->cards[seat].name, name) != 0) {
-        seat++;
+    uint32_t member = 0;
+    while (member < PAXOS_MEMBERS_MAX &&
+           strcmp(address_book->infos[member].name, name) != 0) {
+        member++;
     }
-    return seat;
+    return member;
 }
 
-static bool
-check_member(const struct card *own, const struct card *member, struct error *out_error)
+static bool check_member(const struct member_info *own,
+                         const struct member_info *member,
+                         struct error *out_error)
 {
     struct address address;
     struct error unused;
     if (!address_read("tcp://", member->peer, &address, &unused)) {
-        return true; // its card will follow
+        return true; // its info will follow
     }
     if (address_is_any(&address)) {
         return error_set(out_error,
@@ -284,14 +286,14 @@ check_member(const struct card *own, const struct card *member, struct error *ou
                      member->name, own->peer, member->name);
 }
 
-enum fetch_outcome join_take_seat(const struct card *own,
-                                  struct join_listing *listing,
-                                  struct error *out_error)
+enum fetch_outcome join_take_index(const struct member_info *own,
+                                   struct join_listing *listing,
+                                   struct error *out_error)
 {
-    struct address_book *book = &listing->book;
-    uint32_t seat = join_find_seat(book, own->name);
-    seat = seat < PAXOS_MEMBERS_MAX ? seat : join_find_seat(book, "");
-    if (seat == PAXOS_MEMBERS_MAX) {
+    struct address_book *address_book = &listing->address_book;
+    uint32_t member = join_find_index(address_book, own->name);
+    member = member < PAXOS_MEMBERS_MAX ? member : join_find_index(address_book, "");
+    if (member == PAXOS_MEMBERS_MAX) {
         (void)error_set(out_error,
                         "its cluster has %d members, which is the maximum. Remove one "
                         "first: consens member rm NAME",
@@ -300,12 +302,14 @@ enum fetch_outcome join_take_seat(const struct card *own,
     }
     uint32_t peer_count = 0;
     for (uint32_t other = 0; other < PAXOS_MEMBERS_MAX; other++) {
-        if (other != seat && !check_member(own, &book->cards[other], out_error)) {
+        if (other != member &&
+            !check_member(own, &address_book->infos[other], out_error)) {
             return FETCH_REFUSED;
         }
-        peer_count += other != seat && book->cards[other].name[0] != '\0' ? 1 : 0;
+        peer_count +=
+            other != member && address_book->infos[other].name[0] != '\0' ? 1 : 0;
     }
-    // Without a peer in its book, the node would form a cluster of its own.
+    // Without a peer in its address book, the node would form a cluster of its own.
     if (peer_count == 0) {
         (void)error_set(out_error,
                         "its only member is named %s, like this node. Choose another "
@@ -313,7 +317,7 @@ enum fetch_outcome join_take_seat(const struct card *own,
                         own->name);
         return FETCH_REFUSED;
     }
-    book->own_seat = seat;
-    book->cards[seat] = *own;
+    address_book->own_index = member;
+    address_book->infos[member] = *own;
     return FETCH_OK;
 }

@@ -10,16 +10,16 @@
 #include "config/settings.h"
 #include "crypto/keyring.h"
 #include "node/fetch.h"
-#include "wire/card.h"
+#include "wire/member_info.h"
 
 enum { JOIN_PATIENCE_MS = 10 * 1000 }; // a new node tries this long to pass each obstacle
 
 struct join_listing {           // from /-/members
     struct paxos_id cluster_id; // none: it has not formed
     bool is_restored;
-    char node[CARD_NAME_BYTES];      // that has responded
-    char realm[SETTINGS_TEXT_BYTES]; // of that node; "": none
-    struct address_book book;        // only `cards`
+    char node[MEMBER_NAME_BYTES];     // that has responded
+    char realm[SETTINGS_TEXT_BYTES];  // of that node; "": none
+    struct address_book address_book; // only `infos`
 };
 
 /* The error is a clause about the server. */
@@ -62,15 +62,15 @@ enum fetch_outcome join_ask(const struct settings *settings,
                             bool *out_may_open,
                             struct error *out_error);
 
-/* The first seat whose card has this name, or PAXOS_MEMBERS_MAX. */
-uint32_t join_find_seat(const struct address_book *book, const char *name);
+/* The first member index with this name, or PAXOS_MEMBERS_MAX. */
+uint32_t join_find_index(const struct address_book *address_book, const char *name);
 
 /*
- * Puts the card of a new node at the seat of its name, or else at the lowest vacant one. Fails if
+ * Puts the info of a new node at the index of its name, or else at the lowest vacant one. Fails if
  * the listing shows that it cannot join.
  */
-enum fetch_outcome join_take_seat(const struct card *own,
-                                  struct join_listing *listing,
-                                  struct error *out_error);
+enum fetch_outcome join_take_index(const struct member_info *own,
+                                   struct join_listing *listing,
+                                   struct error *out_error);
 
 #endif

@@ -21,13 +21,13 @@ enum {
 
 uint32_t engine_count_members(const struct engine *engine)
 {
-    return (uint32_t)__builtin_popcount(engine->membership.seating.members);
+    return (uint32_t)__builtin_popcount(engine->membership.layout.members);
 }
 
 /* ---- at a start ---- */
 
 /*
- * Asks the URL of --join for the members and a seat, and retries while that cluster may still be
+ * Asks the URL of --join for the members and an index, and retries while that cluster may still be
  * starting. Addresses stored by an earlier attempt are no substitute: they may be another
  * cluster's.
  */
@@ -35,7 +35,7 @@ enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
                                         struct error *out_error)
 {
     const struct settings *settings = sources->settings;
-    const struct card own = member_index_own_card(settings);
+    const struct member_info own = member_index_own_info(settings);
     const uint64_t began_ms = clock_now_ms();
     uint64_t until_ms = began_ms + JOIN_PATIENCE_MS;
     uint64_t log_at_ms = began_ms;
@@ -49,9 +49,9 @@ enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
             (void)error_set(&why, "the node there is still waiting for its cluster");
             outcome = FETCH_DOWN;
         }
-        outcome = outcome == FETCH_OK ? join_take_seat(&own, &listing, &why) : outcome;
+        outcome = outcome == FETCH_OK ? join_take_index(&own, &listing, &why) : outcome;
         if (outcome == FETCH_OK) {
-            sources->told = listing.book;
+            sources->told = listing.address_book;
             return ENGINE_EXIT_OK;
         }
         uint64_t now_ms = clock_now_ms();
@@ -76,15 +76,16 @@ enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
 static bool is_in_touch(const struct member_index_sources *sources,
                         const struct address_book *listed)
 {
-    const struct card own = member_index_own_card(sources->settings);
+    const struct member_info own = member_index_own_info(sources->settings);
     const struct address_book *stored = &sources->stored;
-    bool is_known = stored->cards[stored->own_seat].name[0] == '\0'; // it cannot tell
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct card *member = &listed->cards[seat];
+    bool is_known = stored->infos[stored->own_index].name[0] == '\0'; // it cannot tell
+    for (uint32_t member_index = 0; member_index < PAXOS_MEMBERS_MAX; member_index++) {
+        const struct member_info *member = &listed->infos[member_index];
         if (strcmp(member->name, own.name) == 0) {
             is_known = is_known || strcmp(member->peer, own.peer) == 0;
         } else if (member->name[0] != '\0') {
-            is_known = is_known || strcmp(member->name, stored->cards[seat].name) == 0;
+            is_known =
+                is_known || strcmp(member->name, stored->infos[member_index].name) == 0;
         }
     }
     return is_known;
@@ -94,14 +95,15 @@ static bool is_in_touch(const struct member_index_sources *sources,
 static bool is_wiped_member(const struct paxos_config *config,
                             const struct join_listing *listing)
 {
-    const struct card *cards = listing->book.cards;
-    for (uint32_t seat = 1; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (cards[seat].name[0] != '\0') {
+    const struct member_info *infos = listing->address_book.infos;
+    for (uint32_t member = 1; member < PAXOS_MEMBERS_MAX; member++) {
+        if (infos[member].name[0] != '\0') {
             return false;
         }
     }
     return !listing->is_restored &&
-           paxos_config_find(config, card_name_digest(cards[0].name)) < PAXOS_MEMBERS_MAX;
+           paxos_config_find(config, member_name_digest(infos[0].name)) <
+               PAXOS_MEMBERS_MAX;
 }
 
 /*
@@ -126,12 +128,13 @@ void membership_ask_url(struct member_index_sources *sources,
     facts[URL_WIPED] = is_wiped_member(config, &listing);
     facts[URL_RESTORED] = listing.is_restored;
     facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);
-    facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
-    facts[URL_ABSENT] = join_find_seat(&listing.book, own_name) == PAXOS_MEMBERS_MAX;
+    facts[URL_STRANGE] = !is_in_touch(sources, &listing.address_book);
+    facts[URL_ABSENT] =
+        join_find_index(&listing.address_book, own_name) == PAXOS_MEMBERS_MAX;
     peer_facts->other = listing.cluster_id;
     facts[DISK_STAYED] = peer_facts_has_stayed(peer_facts, listing.cluster_id);
     if (!facts[URL_OTHER]) {
-        sources->told = listing.book;
+        sources->told = listing.address_book;
     }
 }
 
@@ -140,22 +143,22 @@ void membership_ask_url(struct member_index_sources *sources,
  * this node is normal after a join, and causes no warning.
  */
 void membership_warn_of_other_list(const struct settings *settings,
-                                   const struct seating *seating)
+                                   const struct member_layout *layout)
 {
     uint32_t listed = 0;
     uint32_t listed_count = 0;
     for (uint32_t i = 0; i < settings->node_count; i++) {
-        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-            if (seating->names[seat] == card_name_digest(settings->nodes[i].name)) {
-                listed |= 1u << seat;
+        for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+            if (layout->names[member] == member_name_digest(settings->nodes[i].name)) {
+                listed |= 1u << member;
                 listed_count++;
             }
         }
     }
     if (settings->node_count > 1 &&
-        (listed != seating->members || listed_count != settings->node_count)) {
+        (listed != layout->members || listed_count != settings->node_count)) {
         struct error names = {0};
-        member_index_add_names(&seating->book, seating->members, &names);
+        member_index_add_names(&layout->address_book, layout->members, &names);
         log_line(LOG_LEVEL_WARN,
                  "event=members_differ meaning=\"the settings list other nodes than the "
                  "members, which are %s. Settings only give addresses: a node becomes a "
@@ -170,11 +173,12 @@ enum { OBSTACLE_SILENCE = PAXOS_OBSTACLE_UNREACHED + 1 }; // no member has repli
 
 static void explain_silence(const struct engine *engine, struct error *out)
 {
-    const struct address_book *book = replica_book(engine->replica);
+    const struct address_book *address_book = replica_address_book(engine->replica);
     error_add(out, "no member replies on its peer port (");
-    for (uint32_t seat = 0, count = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (seat != book->own_seat && book->dialed[seat][0] != '\0') {
-            error_add(out, "%s%s", count++ > 0 ? ", " : "", book->dialed[seat]);
+    for (uint32_t member = 0, count = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (member != address_book->own_index &&
+            address_book->dialed[member][0] != '\0') {
+            error_add(out, "%s%s", count++ > 0 ? ", " : "", address_book->dialed[member]);
         }
     }
     error_add(out, "). Check the firewall, %s and the secret",
@@ -189,8 +193,8 @@ static void explain_silence(const struct engine *engine, struct error *out)
 static void
 explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *out)
 {
-    const struct address_book *book = replica_book(engine->replica);
-    const struct card *own = &book->cards[book->own_seat];
+    const struct address_book *address_book = replica_address_book(engine->replica);
+    const struct member_info *own = &address_book->infos[address_book->own_index];
     (void)error_set(out, "%s cannot join: ", own->name);
     if (obstacle == PAXOS_OBSTACLE_NO_LEADER) {
         error_add(
@@ -210,8 +214,7 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
             out,
             "the leader cannot reach it at %s. Check listen-peer-urls and the firewall",
             own->peer);
-    } else if (obstacle == PAXOS_OBSTACLE_UNREACHED &&
-               !engine->membership.seating.joins) {
+    } else if (obstacle == PAXOS_OBSTACLE_UNREACHED && !engine->membership.layout.joins) {
         error_add(out,
                   "the leader does not reach it at %s. If this address is new, restart "
                   "the node with --join: a copied directory needs that to move",
@@ -227,12 +230,12 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
     }
 }
 
-/* A copy that waited beside its original would take the seat at its next restart (G6). */
+/* A copy that waited beside its original would take the member's place at its next restart (G6). */
 static enum engine_exit halt_as_clone(struct engine *engine)
 {
     struct error why = {0};
     halt_message_clone(engine, &why);
-    log_line(LOG_LEVEL_ERROR, "event=halt reason=%s", paxos_halt_name(PAXOS_HALT_TWIN));
+    log_line(LOG_LEVEL_ERROR, "event=halt reason=%s", paxos_halt_name(PAXOS_HALT_CLONE));
     log_message("%s", why.text);
     int error = halted_write(&engine->files, why.text);
     if (error != 0) {
@@ -243,12 +246,12 @@ static enum engine_exit halt_as_clone(struct engine *engine)
 }
 
 /* A host name may resolve later, or to another address. */
-static bool has_host_name(const struct address_book *book)
+static bool has_host_name(const struct address_book *address_book)
 {
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
         struct address address;
         struct error unused;
-        if (address_read("tcp://", book->dialed[seat], &address, &unused) &&
+        if (address_read("tcp://", address_book->dialed[member], &address, &unused) &&
             address.name[0] != '\0') {
             return true;
         }
@@ -260,10 +263,10 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
 {
     struct membership *membership = &engine->membership;
     const struct paxos_core *core = replica_core(engine->replica);
-    const struct address_book *book = &membership->seating.book;
+    const struct address_book *address_book = &membership->layout.address_book;
     struct paxos_standing standing = paxos_standing_of(core);
     // A node that its settings list may be early, or may wait for its predecessor to stop.
-    bool may_give_up = book->cards[book->own_seat].has_joined &&
+    bool may_give_up = address_book->infos[address_book->own_index].has_joined &&
                        !starting_has(engine->starting, WAS_STAGED) &&
                        paxos_config_of(core)->member_count == 0;
     membership->started_ms =
@@ -272,8 +275,8 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
         standing = (struct paxos_standing){.obstacle = OBSTACLE_SILENCE,
                                            .since_ms = membership->started_ms};
     }
-    if (standing.obstacle == PAXOS_OBSTACLE_NAME && membership->seating.home.has_moved &&
-        membership->seating.joins && now_ms >= standing.since_ms + CLONE_PATIENCE_MS) {
+    if (standing.obstacle == PAXOS_OBSTACLE_NAME && membership->layout.home.has_moved &&
+        membership->layout.joins && now_ms >= standing.since_ms + CLONE_PATIENCE_MS) {
         return halt_as_clone(engine);
     }
     if (standing.obstacle == PAXOS_OBSTACLE_NONE ||
@@ -286,7 +289,7 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
     explain_obstacle(engine, standing.obstacle, &why);
     bool is_network = standing.obstacle >= PAXOS_OBSTACLE_UNREACHED;
     if (!may_give_up || standing.obstacle == PAXOS_OBSTACLE_NO_LEADER ||
-        (is_network && has_host_name(book))) {
+        (is_network && has_host_name(address_book))) {
         log_line(LOG_LEVEL_WARN, "event=join_waits reason=\"%s\"", why.text);
         return ENGINE_EXIT_OK;
     }

@@ -12,7 +12,7 @@
 
 struct membership {
     struct member_index_sources sources;
-    struct seating seating;
+    struct member_layout layout;
     uint64_t started_ms;      // of the first turn
     uint32_t logged_obstacle; // enum paxos_obstacle
 };
@@ -24,7 +24,7 @@ enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
 void membership_ask_url(struct member_index_sources *sources,
                         struct peer_facts *peer_facts);
 void membership_warn_of_other_list(const struct settings *settings,
-                                   const struct seating *seating);
+                                   const struct member_layout *layout);
 
 /* Call it after each turn. Anything but ENGINE_EXIT_OK: a new node gives up, and has said why. */
 enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms);

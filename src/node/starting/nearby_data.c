@@ -192,7 +192,7 @@ static bool is_unwritten(const struct files *files, const struct superblock *sup
 {
     struct offline_replay replay;
     struct error unused = {0};
-    if (superblock->config.member_count != 1 || superblock->config.is_guest != 0 ||
+    if (superblock->config.member_count != 1 || superblock->config.is_joining != 0 ||
         origin_is_one(superblock->base.origin) ||
         datadir_find_kept(files).text[0] != '\0' ||
         offline_replay_read_files(files, &replay, &unused) != 0) {

@@ -12,7 +12,7 @@
 
 #include "config/settings.h"
 #include "fs/files.h"
-#include "wire/card.h"
+#include "wire/member_info.h"
 
 #define NEARBY_DATA_NAME "founded-beside"
 

@@ -96,10 +96,10 @@ apply_log(struct wal *wal, struct offline_replay *replay, struct error *out_erro
 
 static bool is_learner(const struct paxos_config *config, struct paxos_id incarnation)
 {
-    bool is_waiting = config->is_guest != 0;
-    for (uint32_t seat = 0; seat < config->member_count; seat++) {
-        is_waiting = is_waiting || (mask_has(config->learners, seat) &&
-                                    id_equal(config->incarnation[seat], incarnation));
+    bool is_waiting = config->is_joining != 0;
+    for (uint32_t member = 0; member < config->member_count; member++) {
+        is_waiting = is_waiting || (mask_has(config->learners, member) &&
+                                    id_equal(config->incarnation[member], incarnation));
     }
     return is_waiting;
 }

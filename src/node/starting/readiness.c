@@ -32,7 +32,7 @@ void readiness_begin(const struct engine *engine)
         (starting_has(engine->starting, SET_URL) ||
          (engine->settings->as_etcd.is_on && starting_has(engine->starting, SET_JOIN)));
     if (give_up_ms == 0 && !waits &&
-        (joins || engine->recovery.core.config.is_guest != 0)) {
+        (joins || engine->recovery.core.config.is_joining != 0)) {
         give_up_ms = clock_now_ms() + VOTE_WAIT_MS;
     }
     (void)notify_send(give_up_ms != 0 ? NOTIFY_NO_VOTE

@@ -12,7 +12,7 @@
 #include "replica/origin.h"
 #include "start/peer_facts.h"
 #include "wal/restored.h"
-#include "wire/card.h"
+#include "wire/member_info.h"
 
 #include <string.h>
 
@@ -20,29 +20,29 @@
 
 /*
  * The Config has a generation, so it holds the node's name and counts whichever other nodes the
- * settings list. The node keeps its seat among those: they expect it there.
+ * settings list. The node keeps its index among those: they expect it there.
  */
 static struct paxos_config draw_config(const struct settings *settings,
                                        struct paxos_id origin,
                                        const struct recover_chance *chance)
 {
-    uint32_t seat = settings->node_index;
-    const struct settings_node *own = &settings->nodes[seat];
+    uint32_t member = settings->node_index;
+    const struct settings_node *own = &settings->nodes[member];
     uint64_t site = digest_128(own->peer_advertise, strlen(own->peer_advertise), 0).low;
     struct paxos_id incarnation = chance->incarnation;
     struct paxos_config config = {
         .cluster_id =
             origin_draw_cluster_id(origin, site, chance->wall_us, chance->cluster),
         .epoch = 1,
-        .member_count = seat + 1,
+        .member_count = member + 1,
         .started = 1,
         .generation = RECOVERY_GENERATION,
-        .vacant = (1u << seat) - 1,
+        .vacant = (1u << member) - 1,
         .founders = incarnation.high ^ incarnation.low,
     };
-    config.node[seat] = seat + 1;
-    config.incarnation[seat] = incarnation;
-    config.name[seat] = card_name_digest(own->name);
+    config.node[member] = member + 1;
+    config.incarnation[member] = incarnation;
+    config.name[member] = member_name_digest(own->name);
     return config;
 }
 
@@ -58,12 +58,12 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     base.origin = head.cluster_id;
     struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
     config.cluster_id = origin_mark_successor(config.cluster_id, replay->head.cluster_id);
-    // A node that starts as etcd, and this command, take the node's name from its book.
-    struct address_book book = {.own_seat = job->settings->node_index};
-    memcpy(book.cards[book.own_seat].name, job->settings->nodes[book.own_seat].name,
-           CARD_NAME_BYTES);
+    // A node that starts as etcd, and this command, take the node's name from its address book.
+    struct address_book address_book = {.own_index = job->settings->node_index};
+    memcpy(address_book.infos[address_book.own_index].name,
+           job->settings->nodes[address_book.own_index].name, MEMBER_NAME_BYTES);
     int error = restored_format_member(stage, &base, &config);
-    error = error != 0 ? error : members_writer_write(stage, &book);
+    error = error != 0 ? error : members_writer_write(stage, &address_book);
     return error == 0 ? state_file_write(stage, replay->kv, &head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
@@ -79,7 +79,7 @@ static bool is_just_recovered(const struct recover_job *job)
     return datadir_read_superblock(job->files, &found) && found.boot == 0 &&
            found.config.generation == RECOVERY_GENERATION &&
            found.config.name[settings->node_index] ==
-               card_name_digest(settings->nodes[settings->node_index].name);
+               member_name_digest(settings->nodes[settings->node_index].name);
 }
 
 /* ---- the steps ---- */
@@ -98,9 +98,9 @@ struct recover_chance recover_draw_chance(void)
 int recover_read(struct recover_job *job, struct error *out_error)
 {
     const struct settings *settings = job->settings;
-    struct address_book book;
-    members_writer_read(job->files, &book);
-    const char *name = book.cards[book.own_seat].name;
+    struct address_book address_book;
+    members_writer_read(job->files, &address_book);
+    const char *name = address_book.infos[address_book.own_index].name;
     const char *given = settings->nodes[settings->node_index].name;
     // The new Config gives the node the name of its settings, so a mistake would rename it.
     if (!job->renames && name[0] != '\0' && strcmp(name, given) != 0) {

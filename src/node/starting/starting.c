@@ -45,23 +45,25 @@ static enum start_action step(struct starting *starting,
 /* ---- the stage of a rejoin (Z14) ---- */
 
 /* Settings that list no other node leave only the addresses that the old directory knows. */
-static int pass_on_book(const struct settings *settings,
-                        const struct files *old,
-                        const struct files *stage)
+static int pass_on_address_book(const struct settings *settings,
+                                const struct files *old,
+                                const struct files *stage)
 {
-    struct address_book book;
-    members_writer_read(old, &book);
-    struct card *own = &book.cards[book.own_seat];
+    struct address_book address_book;
+    members_writer_read(old, &address_book);
+    struct member_info *own = &address_book.infos[address_book.own_index];
     if (settings->node_count > 1 || own->name[0] == '\0') {
         return 0;
     }
     own->has_joined = true;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (seat != book.own_seat && strcmp(book.cards[seat].name, own->name) == 0) {
-            book.cards[seat] = (struct card){0}; // a seat that this node had earlier
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (member != address_book.own_index &&
+            strcmp(address_book.infos[member].name, own->name) == 0) {
+            // a member index that this node had earlier
+            address_book.infos[member] = (struct member_info){0};
         }
     }
-    return members_writer_write(stage, &book);
+    return members_writer_write(stage, &address_book);
 }
 
 /*
@@ -95,7 +97,7 @@ static enum engine_exit enter_stage(struct starting *starting,
     }
     int error = datadir_stage(old, &stage);
     if (error == 0) {
-        error = pass_on_book(settings, old, &stage);
+        error = pass_on_address_book(settings, old, &stage);
         stage.close_inside(stage.context);
     }
     files_close_directory(old);
@@ -290,9 +292,9 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
     starting->next = DO_NOTHING;
     sources->settings = engine->settings;
     members_writer_load(&engine->members_writer, &engine->files, &sources->stored);
-    facts_of(starting)[SEAT_GIVEN] = sources->is_reseated = starting->is_reseated;
-    if (starting->is_reseated) {
-        sources->told = starting->book;
+    facts_of(starting)[INDEX_GIVEN] = sources->has_new_index = starting->has_new_index;
+    if (starting->has_new_index) {
+        sources->told = starting->address_book;
     }
     return code;
 }
@@ -316,7 +318,7 @@ static void note(struct engine *engine, const struct start_plan *plan)
  * Chooses the node's index among the members, and decides whether it may found a cluster. The table
  * may first ask for more facts, from the URL of --join or from the peer port.
  */
-enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
+enum engine_exit starting_choose_index(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
     struct peer_facts *peer_facts = &starting->found.peer_facts;
@@ -342,13 +344,13 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    if (member_index_choose(sources, &engine->membership.seating)) {
-        peer_facts_take_seating(peer_facts, &engine->membership.seating);
+    if (member_index_choose(sources, &engine->membership.layout)) {
+        peer_facts_take_layout(peer_facts, &engine->membership.layout);
     } else {
         facts_of(starting)[DISK_MISPLACED] = true;
         halt_message_misplaced(engine, &starting->found.detail);
     }
-    while ((action = step(starting, START_SEATED, &code, out_error)) == DO_ASK_PORT) {
+    while ((action = step(starting, START_PLACED, &code, out_error)) == DO_ASK_PORT) {
         facts_of(starting)[PORT_DIALED] =
             probe_finds_peer(engine->settings, NULL, 0, PROBE_ROUND_MS);
     }
@@ -366,7 +368,7 @@ static void explain_warnings(struct engine *engine, const struct start_plan *pla
         starting->warnings[i].text[0] = '\0';
         if (plan->warnings[i] != WHY_NONE) {
             (void)disk_facts_explain(&starting->found, plan->warnings[i],
-                                     replica_book(engine->replica),
+                                     replica_address_book(engine->replica),
                                      &starting->warnings[i]);
         }
     }
@@ -397,7 +399,7 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
     struct peer_facts *peer_facts = &starting->found.peer_facts;
     // A node that is about to vote or to serve must act on each message.
     bool is_regular = now_ms >= starting->watch_ms;
-    if ((!is_regular && starting_has(starting, SEAT_FOLLOWS) &&
+    if ((!is_regular && starting_has(starting, SELF_FOLLOWS) &&
          !starting_has(starting, WAS_STAGED)) ||
         engine->exit_code != ENGINE_EXIT_OK ||
         replica_halt(engine->replica) != PAXOS_HALT_NONE ||
@@ -410,7 +412,7 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
         restore_setting_look(&starting->restore_setting, &starting->found, now_ms);
     }
     const struct start_plan plan =
-        peer_facts_step(peer_facts, engine->replica, &engine->membership.seating, now_ms);
+        peer_facts_step(peer_facts, engine->replica, &engine->membership.layout, now_ms);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
         explain_warnings(engine, &plan);
@@ -425,19 +427,23 @@ bool starting_rejoins(struct starting *starting)
            DO_RESTART;
 }
 
-/* Ends a run. A learner that must take another seat carries its peers' addresses into the next. */
+/*
+ * Ends a run. A learner that must take another member index carries its peers' addresses into the
+ * next.
+ */
 void starting_end(struct engine *engine)
 {
     struct starting *starting = engine->starting;
     const struct replica *replica = engine->replica;
     facts_of(starting)[WAS_RUN] = true;
-    starting->is_reseated =
-        replica != NULL && replica_halt(replica) == PAXOS_HALT_RESEATED;
-    if (starting->is_reseated) {
+    starting->has_new_index =
+        replica != NULL && replica_halt(replica) == PAXOS_HALT_NEW_INDEX;
+    if (starting->has_new_index) {
         const struct paxos_config *config = paxos_latest_of(replica_core(replica));
-        member_index_move(replica_book(replica), config, replica_halt_peer(replica),
-                          &starting->book);
-        // The replica keeps no card for the member that has this node's former seat.
-        member_index_complete(&engine->membership.seating.book, config, &starting->book);
+        member_index_move(replica_address_book(replica), config,
+                          replica_halt_peer(replica), &starting->address_book);
+        // The replica keeps no info for the member that has this node's former index.
+        member_index_complete(&engine->membership.layout.address_book, config,
+                              &starting->address_book);
     }
 }

@@ -18,8 +18,8 @@ struct starting { // begins as zero, and lasts as long as the process
     bool may_found;
     bool is_renamed;         // for the recovery of this run (Z18)
     struct settings renamed; // from then on; before, it has no nodes
-    bool is_reseated;        // the next run takes the own seat of `book` (Z6)
-    struct address_book book;
+    bool has_new_index;      // the next run takes the own index of `address_book` (Z6)
+    struct address_book address_book;
     struct restore_setting restore_setting;
     struct error warnings[START_WARNINGS]; // for the status; "": none
     uint64_t watch_ms;                     // of the next regular step
@@ -42,8 +42,10 @@ enum engine_exit starting_look(struct starting *starting,
 enum engine_exit starting_lock(struct engine *engine, struct error *out_error);
 /* Before the log is opened: replaces the files, if that is due. It may take minutes. */
 enum engine_exit starting_prepare(struct engine *engine, struct error *out_error);
-/* Once the log is open: fills in the seating. With --join=URL this may block for a while. */
-enum engine_exit starting_seat(struct engine *engine, struct error *out_error);
+/*
+ * Once the log is open: fills in the members' layout. With --join=URL this may block for a while.
+ */
+enum engine_exit starting_choose_index(struct engine *engine, struct error *out_error);
 /* After each turn. It may set the engine's exit code. */
 void starting_watch(struct engine *engine, uint64_t now_ms);
 /* The core has found that the node is no member. True: it must restart, and not exit. */

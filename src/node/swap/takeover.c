@@ -18,7 +18,7 @@
 #include <errno.h>
 
 struct own_files {
-    struct card card; // its own, from the file `members`; or all zero
+    struct member_info info; // its own, from the file `members`; or all zero
     struct error outdated_url;
 };
 
@@ -77,7 +77,7 @@ read_own_files(struct disk_facts *found, struct own_files *out, struct error *ou
 {
     const char *path = found->peer_facts.settings->data_directory;
     struct files files;
-    struct address_book book;
+    struct address_book address_book;
     *out = (struct own_files){0};
     enum engine_exit code = directory_settle(path, FOR_NODE, out_error);
     if (code != ENGINE_EXIT_OK) {
@@ -90,8 +90,8 @@ read_own_files(struct disk_facts *found, struct own_files *out, struct error *ou
                                                    : ENGINE_EXIT_DIRECTORY;
     }
     error = disk_facts_take_disk(found, &files);
-    members_writer_read(&files, &book);
-    out->card = book.cards[book.own_seat];
+    members_writer_read(&files, &address_book);
+    out->info = address_book.infos[address_book.own_index];
     (void)note_read(&files, NOTE_URL, &out->outdated_url);
     files_close_directory(&files);
     // Opening the directory explains files of another user.
@@ -155,11 +155,12 @@ static bool check_members(struct etcd_directory *etcd, struct error *out_error)
                          "none, or etcd fails here, replace this member in etcd");
     }
     if (own == NULL || own->name[0] == '\0') {
-        return error_set(out_error,
-                         "by its own files, the member %llx was removed from etcd's "
-                         "cluster or has not finished joining it" START_ETCD_AGAIN
-                         "all, and swap those that etcdctl member list shows as started",
-                         id);
+        return error_set(
+            out_error,
+            "by its own files, the member %llx was removed from etcd's "
+            "cluster or has not finished joining it" START_ETCD_AGAIN
+            "all, and migrate those that etcdctl member list shows as started",
+            id);
     }
     // Learners vote until the first leader has demoted them, and must not outvote etcd's quorum.
     return (members->count <= SETTINGS_NODES_MAX && learners <= 1) ||
@@ -305,13 +306,13 @@ static enum engine_exit list_initial(struct settings *settings, struct error *ou
 static enum engine_exit
 resume(struct settings *settings, const struct own_files *own, struct error *out_error)
 {
-    if (own->card.name[0] == '\0') {
+    if (own->info.name[0] == '\0') {
         return list_initial(settings, out_error); // nothing else has the addresses
     }
-    set_name(settings, own->card.name);
-    if (own->card.peer[0] != '\0' &&
+    set_name(settings, own->info.name);
+    if (own->info.peer[0] != '\0' &&
         strcmp(own->outdated_url.text, settings->own_written.peer_advertise) == 0) {
-        set_advertised(settings, own->card.peer);
+        set_advertised(settings, own->info.peer);
     }
     return ENGINE_EXIT_OK;
 }

@@ -88,7 +88,7 @@ static bool execute_log(const struct settings *settings,
                "%s may lack writes that etcd acknowledged: it ends at index %llu, and "
                "the entry %llu of the WAL %s" START_ETCD_AGAIN "all, "
                "write and delete a key (etcdctl put swap 1; etcdctl del swap), "
-               "and swap again",
+               "and try again",
                etcd->database_path, (unsigned long long)etcd->log.applied_index,
                (unsigned long long)index, why);
 }
@@ -213,7 +213,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
     takeover_rank_describe(settings->takeover, backup->kv, is_whole);
     takeover_rank_take_facts(settings->takeover, &engine->files,
                              found->peer_facts.start.facts);
-    found->peer_facts.start.facts[SEAT_ALONE] = settings->node_count == 1;
+    found->peer_facts.start.facts[SELF_ALONE] = settings->node_count == 1;
     const struct start_plan plan = start_step(&found->peer_facts.start, START_READ, 0);
     if (plan.action == DO_REFUSE) {
         return disk_facts_explain(found, plan.reason, NULL, out_error);
@@ -277,14 +277,14 @@ static bool is_unchanged(const struct takeover *takeover,
 }
 
 /* From now on, a start finds the members only in the node's own files. */
-static int store_book(struct engine *engine)
+static int store_address_book(struct engine *engine)
 {
     struct address_book stored;
-    members_writer_put(&engine->members_writer, replica_book(engine->replica));
+    members_writer_put(&engine->members_writer, replica_address_book(engine->replica));
     members_writer_fini(&engine->members_writer);
     engine->members_writer = (struct members_writer){0};
     members_writer_load(&engine->members_writer, &engine->files, &stored);
-    return stored.cards[stored.own_seat].name[0] != '\0' ? 0 : EIO;
+    return stored.infos[stored.own_index].name[0] != '\0' ? 0 : EIO;
 }
 
 enum engine_exit takeover_import_finish(struct engine *engine, struct error *out_error)
@@ -304,7 +304,7 @@ enum engine_exit takeover_import_finish(struct engine *engine, struct error *out
                         takeover->member);
         return ENGINE_EXIT_DIRECTORY;
     }
-    error = error == 0 && was_pending ? store_book(engine) : error;
+    error = error == 0 && was_pending ? store_address_book(engine) : error;
     error = error != 0 ? error : takeover_files_close(takeover->member);
     error = error != 0 ? error : note_remove(&engine->files, NOTE_IMPORTING);
     if (error != 0) {

@@ -1,6 +1,6 @@
 /*
- * The other members can finish a swap without this one if it is no founder by their files, or with
- * force-new-cluster. etcd no longer starts there, so an attempt would only stop their cluster.
+ * The other members can finish a takeover without this one if it is no founder by their files, or
+ * with force-new-cluster. etcd no longer starts there, so an attempt would only stop their cluster.
  */
 #include "node/swap/takeover_refusal.h"
 
@@ -15,7 +15,10 @@
 
 enum { ASK_MS = 1000, ROUND_MS = 20 };
 
-/* Only a node with START replies to a stranger's ROSTER (Z5). An empty one has no other effect. */
+/*
+ * Only a node with START replies to a stranger's Config message (Z5). An empty one has no other
+ * effect.
+ */
 static bool has_finished(const struct peer_settings *target)
 {
     struct error unused;
@@ -23,7 +26,7 @@ static bool has_finished(const struct peer_settings *target)
     void *context = zmq_ctx_new();
     struct peer *peer = peer_open(context, target, &unused);
     bool has_reply = false;
-    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_ROSTER}, NULL, NULL);
+    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_CONFIG}, NULL, NULL);
     for (int ms = 0; peer != NULL && ms < ASK_MS && !has_reply; ms += ROUND_MS) {
         peer_reconnect(peer, clock_now_ms());
         (void)peer_send_urgent(peer, view_of_buffer(&frame));
@@ -47,7 +50,7 @@ static bool has_any_finished(const struct settings *settings)
     struct keyring *keyring = keyring_open(transport_secret(settings), &unused);
     struct peer_keys keys = {0};
     char name[PEERS_NAME_BYTES];
-    char address[CARD_ADDRESS_BYTES];
+    char address[MEMBER_ADDRESS_BYTES];
     struct peer_settings target = {name, address, .frame_bytes_max = LIMIT_FRAME_BYTES};
     if (keyring != NULL || settings->as_etcd.is_peer_anonymous) {
         peer_keys_init(&keys, keyring != NULL ? keyring : keyring_public(), "");
@@ -82,7 +85,7 @@ void takeover_refusal_advise(const struct settings *settings, struct error *erro
                   "initial-cluster-state=existing. If etcdctl member list lacks it, "
                   "first run etcdctl member add %s --peer-urls=%s",
                   is_finished
-                      ? "Other members have finished the swap, so"
+                      ? "Other members have finished the migration, so"
                       : "A member with that plain file has finished. In that case",
                   settings->takeover->given_name, settings->as_etcd.peer_urls);
     }

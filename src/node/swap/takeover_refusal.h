@@ -1,5 +1,5 @@
 /*
- * takeover_refusal.h - ends the message of a refused swap with the way forward (C12).
+ * takeover_refusal.h - ends the message of a refused takeover with the way forward (C12).
  *
  * Thread: any, before the node has connected to its peers. It blocks for a second per peer.
  */

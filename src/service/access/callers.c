@@ -110,7 +110,7 @@ const struct user *callers_find(struct callers *callers,
     }
     if (user != NULL) {
         out_identity->user = user->id;
-        out_identity->sight =
+        out_identity->visibility =
             user->is_admin || user->is_monitor ? SEES_ALL : SEES_REVISION;
     }
     return user;
@@ -242,14 +242,14 @@ static const char *const PLAIN_MESSAGES[CS_STATUS_COUNT] = {
 void identity_redact(const struct identity *identity, struct response *response)
 {
     enum cs_status status = response->result.status;
-    if (status == CS_UNAUTHORIZED || identity->sight == SEES_NOTHING) {
+    if (status == CS_UNAUTHORIZED || identity->visibility == SEES_NOTHING) {
         *response = (struct response){
             .id = response->id,
             .result.status = status,
             .is_retryable = response->is_retryable,
             .detail = status == CS_UNAUTHORIZED ? response->detail : view_of(NULL, 0),
         };
-    } else if (identity->sight != SEES_ALL && PLAIN_MESSAGES[status] != NULL) {
+    } else if (identity->visibility != SEES_ALL && PLAIN_MESSAGES[status] != NULL) {
         response->detail = view_of_text(PLAIN_MESSAGES[status]);
     }
 }

@@ -10,7 +10,7 @@
 #include "limits/resources.h"
 #include "service/access/login_tokens.h"
 
-enum sight {          // the details of the cluster that a caller may see
+enum visibility {     // the details of the cluster that a caller may see
     SEES_NOTHING = 0, // a stranger
     SEES_REVISION,    // and the leader's name
     SEES_ALL,         // the right monitor: also sizes, and the state of each node
@@ -23,7 +23,7 @@ struct identity {        // stays with a request or a watch until it ends
     uint32_t checked;    // callers_generation() when that account's rights last sufficed
     uint32_t signer;     // of a login token (login_tokens.h)
     uint16_t row;        // usage.h
-    uint8_t sight;       // enum sight
+    uint8_t visibility;  // enum visibility
     bool is_etcd : 1;    // the request has that option
     bool awaits_leader : 1; // without a quorum the request waits, up to its deadline
     bool is_node : 1; // the service has made the request, so nobody gets the response

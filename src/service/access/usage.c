@@ -86,7 +86,7 @@ __attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage
     }
     // Strangers with many addresses cannot hide the users.
     if (usage->count + USAGE_OTHERS + 1 >=
-        (identity->sight == SEES_NOTHING ? USAGE_ROWS_MAX / 2 : USAGE_ROWS_MAX)) {
+        (identity->visibility == SEES_NOTHING ? USAGE_ROWS_MAX / 2 : USAGE_ROWS_MAX)) {
         return USAGE_OTHERS;
     }
     uint16_t index = take_free(usage);

@@ -124,13 +124,13 @@ static enum cs_status find_refusal(const struct replica *replica, struct error *
 {
     const struct replica_storage storage = replica_storage_of(replica);
     const char *name = replica_own_name(replica);
-    uint32_t seat = replica_settings_of(replica)->core.seat;
+    uint32_t member = replica_settings_of(replica)->core.member_index;
     if (storage.is_saving_paused) {
         (void)error_set(out, "%s could not create a snapshot: %s", name,
                         storage.snapshot_error != NULL ? storage.snapshot_error : "");
         return CS_DISK_FULL;
     }
-    if ((paxos_stuck_voters(replica_core(replica)) >> seat & 1u) != 0) {
+    if ((paxos_stuck_voters(replica_core(replica)) >> member & 1u) != 0) {
         (void)error_set(
             out,
             "%s cannot create a snapshot: its disk has been stalled for several "

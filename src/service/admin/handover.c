@@ -11,20 +11,20 @@ enum { SILENT_MS = 1000 }; // a node unreachable for this long is refused as tar
  * True once the member has completed phase 1 and this node has adopted its log; requests then go
  * directly to it. An abstaining node follows without adopting the log.
  */
-static bool is_led_by(const struct replica *replica, uint32_t seat)
+static bool is_led_by(const struct replica *replica, uint32_t member)
 {
     const struct paxos_view *view = replica_view(replica);
     bool abstains =
-        view->lost_first != 0 || paxos_config_of(replica_core(replica))->is_guest != 0;
-    return view->leader_seat == seat &&
+        view->lost_first != 0 || paxos_config_of(replica_core(replica))->is_joining != 0;
+    return view->leader_index == member &&
            (abstains || ballot_is(view->accepted, view->leader));
 }
 
 /* 0 if the member is reachable, or was within SILENT_MS. */
-static uint64_t silent_ms(const struct replica *replica, uint32_t seat)
+static uint64_t silent_ms(const struct replica *replica, uint32_t member)
 {
-    uint64_t heard_ms = paxos_member_of(replica_core(replica), seat).heard_ms;
-    bool is_heard = (replica_view(replica)->heard_mask >> seat & 1u) != 0;
+    uint64_t heard_ms = paxos_member_of(replica_core(replica), member).heard_ms;
+    bool is_heard = (replica_view(replica)->heard_mask >> member & 1u) != 0;
     return is_heard || replica_now_ms(replica) < heard_ms + SILENT_MS
                ? 0
                : replica_now_ms(replica) - heard_ms;
@@ -35,12 +35,12 @@ static void
 maybe_refuse_unfit(struct handovers *handovers, struct waiter *waiter, bool was_asked)
 {
     const struct paxos_core *core = replica_core(handovers->replica);
-    uint32_t trouble = paxos_trouble_of(core, waiter->target);
+    uint32_t problem = paxos_problem_of(core, waiter->target);
     if (mask_has(paxos_fit_members(core), waiter->target) ||
-        trouble == PAXOS_TROUBLE_DOWN || trouble == PAXOS_TROUBLE_STARTING) {
+        problem == PAXOS_PROBLEM_DOWN || problem == PAXOS_PROBLEM_STARTING) {
         return;
     }
-    const struct health_message *words = health_message_of(trouble);
+    const struct health_message *words = health_message_of(problem);
     struct error message = {0};
     error_add(&message, "%s %s: it %s. %s. %s",
               replica_name(handovers->replica, waiter->target),
@@ -101,7 +101,7 @@ void handover_add(struct handovers *handovers,
     }
     waiter->state = WAITER_HANDOVER;
     waiter->target = member_set_find(handovers->replica, request->command.op.key);
-    if (waiter->target == NO_SEAT) {
+    if (waiter->target == NO_MEMBER) {
         struct error message = {.text = "no node has that name; the members are "};
         (void)advice_add_names(handovers->replica, UINT32_MAX, &message);
         responder_finish_text(handovers->responder, waiter, CS_MALFORMED, message.text);

@@ -14,7 +14,7 @@ static const char *name_of(const struct waiter *waiter)
 /* A name with a NUL byte must not pass for the member that it begins with. */
 static bool is_name(struct cs_view name)
 {
-    return name.bytes < CARD_NAME_BYTES && text_is_graphic(name, "");
+    return name.bytes < MEMBER_NAME_BYTES && text_is_graphic(name, "");
 }
 
 /* ---- verdicts ---- */
@@ -40,7 +40,7 @@ static void add_refusal(const struct replica *replica,
                         struct error *out)
 {
     const char *about = replica_name(replica, change->about);
-    const struct health_message *words = health_message_of(change->trouble);
+    const struct health_message *words = health_message_of(change->problem);
     error_add(out, "%s cannot be %s: ", name_of(waiter),
               waiter->operation == OP_MEMBER_REMOVE    ? "removed"
               : waiter->operation == OP_MEMBER_PROMOTE ? "promoted"
@@ -72,7 +72,8 @@ void member_changes_take_verdict(struct member_changes *changes,
     }
     changes->ask_at_ms = 0;
     // To the leader, the removal of a name that it does not know is done.
-    bool was_absent = waiter->operation == OP_MEMBER_REMOVE && waiter->target == NO_SEAT;
+    bool was_absent =
+        waiter->operation == OP_MEMBER_REMOVE && waiter->target == NO_MEMBER;
     if (change->verdict == PAXOS_VERDICT_UNKNOWN ||
         (change->verdict == PAXOS_VERDICT_DONE && was_absent)) {
         finish_unknown_name(changes, waiter);
@@ -143,20 +144,20 @@ void member_changes_add(struct member_changes *changes,
 static bool can_ask(const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
-    return view->leader_seat != NO_SEAT &&
-           paxos_config_of(replica_core(replica))->is_guest == 0;
+    return view->leader_index != NO_MEMBER &&
+           paxos_config_of(replica_core(replica))->is_joining == 0;
 }
 
 static void ask(struct member_changes *changes, struct waiter *waiter)
 {
     const struct paxos_change change = {
         .id = waiter->id,
-        .name = card_name_digest(name_of(waiter)),
+        .name = member_name_digest(name_of(waiter)),
         .kind = waiter->operation == OP_MEMBER_REMOVE    ? PAXOS_CHANGE_REMOVE
                 : waiter->operation == OP_MEMBER_PROMOTE ? PAXOS_CHANGE_PROMOTE
                                                          : PAXOS_CHANGE_DEMOTE,
     };
-    if (waiter->target == NO_SEAT) {
+    if (waiter->target == NO_MEMBER) {
         waiter->target = member_set_find(changes->replica, view_of_text(name_of(waiter)));
     }
     waiter->state = WAITER_CHANGING;

@@ -16,9 +16,9 @@ void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query
     struct json json = json_over(&query->reports);
     json_open_object(&json, NULL);
     json_open_array(&json, "unreached");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~query->reached)
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica) & ~query->reached)
     {
-        json_put_text(&json, NULL, replica_name(replica, seat));
+        json_put_text(&json, NULL, replica_name(replica, member));
     }
     json_close_array(&json);
     json_close_line(&json);
@@ -70,20 +70,23 @@ void top_and_brake_add(struct top_and_brake *queries,
     if (query->id != 0) {
         top_and_brake_finish(queries, query);
     }
-    *query = (struct top_query){.id = queries->last_id,
-                                .from = *from,
-                                .is_brake = op->number == OP_BRAKE,
-                                .reached = 1u << replica_settings_of(replica)->core.seat};
+    *query = (struct top_query){
+        .id = queries->last_id,
+        .from = *from,
+        .is_brake = op->number == OP_BRAKE,
+        .reached = 1u << replica_settings_of(replica)->core.member_index};
     struct wait_index *index = &queries->responder->index;
     uint64_t wait_ms = smaller(request->timeout_ms / 2, TOP_QUERY_MS);
     wait_index_add(index, &query->entry, WAIT_TOP_QUERY, query,
                    (struct request_name){from->client, from->ticket});
     wait_index_schedule(index, &query->entry, replica_now_ms(replica) + wait_ms);
     usage_report_write(queries->brakes, &query->reports);
-    MEMBER_SET_FOREACH(seat, replica_view(replica)->heard_mask & ~query->reached)
+    MEMBER_SET_FOREACH(member, replica_view(replica)->heard_mask & ~query->reached)
     {
-        const struct peer_note note = {.seat = seat, .id = query->id, .body = op->value};
-        query->awaited |= (uint32_t)replica_send_note(replica, &note) << seat;
+        const struct peer_note note = {.member_index = member,
+                                       .id = query->id,
+                                       .body = op->value};
+        query->awaited |= (uint32_t)replica_send_note(replica, &note) << member;
     }
     if (query->awaited == 0) {
         top_and_brake_finish(queries, query);
@@ -117,10 +120,10 @@ void top_and_brake_receive(struct top_and_brake *queries, const struct peer_note
     struct top_query *query = &queries->items[note->id % TOP_AND_BRAKE_MAX];
     if (!note->is_answer) {
         answer(queries, *note);
-    } else if (query->id == note->id && mask_has(query->awaited, note->seat)) {
+    } else if (query->id == note->id && mask_has(query->awaited, note->member_index)) {
         buffer_append(&query->reports, note->body.data, note->body.bytes);
-        query->awaited &= ~(1u << note->seat);
-        query->reached |= 1u << note->seat;
+        query->awaited &= ~(1u << note->member_index);
+        query->reached |= 1u << note->member_index;
         if (query->awaited == 0) {
             top_and_brake_finish(queries, query);
         }

@@ -23,7 +23,7 @@ struct top_query {
     struct requester from;
     bool is_brake;
     struct wait_entry entry;
-    uint32_t awaited; // seats
+    uint32_t awaited; // mask of members
     uint32_t reached;
     struct cs_buffer reports;
 };

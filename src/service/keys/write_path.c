@@ -551,7 +551,7 @@ void write_path_conclude(struct write_path *writes, struct waiter *waiter)
 static bool keeps_order(const struct write_path *writes, const struct waiter *waiter)
 {
     bool is_in_lane = waiter->list != NULL;
-    return !is_in_lane && replica_view(writes->replica)->leader_seat != NO_SEAT;
+    return !is_in_lane && replica_view(writes->replica)->leader_index != NO_MEMBER;
 }
 
 void write_path_cancel(struct write_path *writes, struct waiter *waiter)

@@ -10,32 +10,32 @@
 /* ---- an unhealthy member ---- */
 
 static const struct health_message WORDS[] = {
-    [PAXOS_TROUBLE_NONE] = {"is down or has not caught up", "Check its status"},
-    [PAXOS_TROUBLE_SMALL] = {"holds more data than its memory or disk limit allows",
+    [PAXOS_PROBLEM_NONE] = {"is down or has not caught up", "Check its status"},
+    [PAXOS_PROBLEM_SMALL] = {"holds more data than its memory or disk limit allows",
                              "Raise its server/limits/memory or enlarge its volume"},
-    [PAXOS_TROUBLE_FULL] = {"has a full disk", "Free space on its volume"},
-    [PAXOS_TROUBLE_REPAIRING] = {"is repairing damaged data",
+    [PAXOS_PROBLEM_FULL] = {"has a full disk", "Free space on its volume"},
+    [PAXOS_PROBLEM_REPAIRING] = {"is repairing damaged data",
                                  "Wait until it is ready, and check its disk"},
-    [PAXOS_TROUBLE_SNAPSHOT] = {"lags behind and waits for a snapshot",
+    [PAXOS_PROBLEM_SNAPSHOT] = {"lags behind and waits for a snapshot",
                                 "Check that its volume has space for the data, and wait "
                                 "until it has caught up"},
-    [PAXOS_TROUBLE_STOPPING] = {"is shutting down", "Start it again"},
-    [PAXOS_TROUBLE_STUCK] = {"has stopped storing writes",
+    [PAXOS_PROBLEM_STOPPING] = {"is shutting down", "Start it again"},
+    [PAXOS_PROBLEM_STUCK] = {"has stopped storing writes",
                              "Check its disk and its link to the leader"},
-    [PAXOS_TROUBLE_LAGGING] = {"lags behind by several seconds",
+    [PAXOS_PROBLEM_LAGGING] = {"lags behind by several seconds",
                                "Wait until it has caught up, or check its disk and link"},
-    [PAXOS_TROUBLE_ABSTAINS] = {"has an incomplete log",
+    [PAXOS_PROBLEM_ABSTAINS] = {"has an incomplete log",
                                 "Wait until it has caught up, and check its disk"},
-    [PAXOS_TROUBLE_STARTING] = {"is still starting", "Wait until it is ready"},
-    [PAXOS_TROUBLE_DOWN] = {"is down or has not responded",
+    [PAXOS_PROBLEM_STARTING] = {"is still starting", "Wait until it is ready"},
+    [PAXOS_PROBLEM_DOWN] = {"is down or has not responded",
                             "Start it or check its network link"},
 };
 
-const struct health_message *health_message_of(uint32_t trouble)
+const struct health_message *health_message_of(uint32_t problem)
 {
-    CHECK(trouble < sizeof WORDS / sizeof *WORDS);
+    CHECK(problem < sizeof WORDS / sizeof *WORDS);
     // The numbers have a gap, which a peer may send.
-    return &WORDS[WORDS[trouble].state != NULL ? trouble : PAXOS_TROUBLE_NONE];
+    return &WORDS[WORDS[problem].state != NULL ? problem : PAXOS_PROBLEM_NONE];
 }
 
 /* ---- a removed member with server/rejoin (Z14) ---- */
@@ -104,9 +104,9 @@ enum kind { // of the data directory at a member's address
 };
 
 struct survey {
-    uint32_t seats[KINDS]; // masks of voters; with this node only if it is a learner
-    uint32_t count;        // of voters
-    uint32_t own;          // mask; 0: this node's seat has no vote
+    uint32_t members[KINDS]; // masks of voters; with this node only if it is a learner
+    uint32_t count;          // of voters
+    uint32_t own;            // mask; 0: this member has no vote
     bool is_learner;
     bool has_config;
     bool is_restored;
@@ -115,23 +115,26 @@ struct survey {
 };
 
 uint32_t
-advice_add_names(const struct replica *replica, uint32_t seats, struct error *out)
+advice_add_names(const struct replica *replica, uint32_t members, struct error *out)
 {
     uint32_t count = 0;
-    MEMBER_SET_FOREACH(seat, seats & member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, members & member_set_of_members(replica))
     {
-        error_add(out, "%s%s", count > 0 ? ", " : "", replica_name(replica, seat));
+        error_add(out, "%s%s", count > 0 ? ", " : "", replica_name(replica, member));
         count++;
     }
     return count;
 }
 
 /* The directory that responds at a member's address now; all zero if there is none. */
-static struct paxos_sight current_sight(const struct replica *replica, uint32_t seat)
+static struct paxos_peer_status current_status(const struct replica *replica,
+                                               uint32_t member)
 {
-    const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
-    return replica_now_ms(replica) <= sight.seen_ms + SEEN_MS ? sight
-                                                              : (struct paxos_sight){0};
+    const struct paxos_peer_status status =
+        paxos_peer_status_of(replica_core(replica), member);
+    return replica_now_ms(replica) <= status.seen_ms + SEEN_MS
+               ? status
+               : (struct paxos_peer_status){0};
 }
 
 static enum kind find_kind_of_restored(const struct replica *replica,
@@ -161,28 +164,28 @@ static enum kind find_kind_of_awaiting(const struct survey *survey)
 }
 
 static enum kind
-find_kind(const struct replica *replica, const struct survey *survey, uint32_t seat)
+find_kind(const struct replica *replica, const struct survey *survey, uint32_t member)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    const struct paxos_sight sight = current_sight(replica, seat);
-    if (!sight.is_seen) {
+    const struct paxos_peer_status status = current_status(replica, member);
+    if (!status.is_seen) {
         return UNREACHABLE;
     }
-    if (id_is_awaited(sight.cluster_id)) {
+    if (id_is_awaited(status.cluster_id)) {
         return find_kind_of_awaiting(survey);
     }
-    bool is_empty = id_is_none(sight.cluster_id);
-    bool is_restored = origin_is_one(sight.cluster_id);
+    bool is_empty = id_is_none(status.cluster_id);
+    bool is_restored = origin_is_one(status.cluster_id);
     // An empty learner does not know the id of its cluster yet.
-    bool is_ours = survey->has_config ? id_equal(sight.cluster_id, config->cluster_id)
+    bool is_ours = survey->has_config ? id_equal(status.cluster_id, config->cluster_id)
                                       : survey->is_learner;
     if (!is_empty && !is_restored && is_ours) {
         // A voter that has just removed this node replies as a learner does (Z7).
-        bool votes = id_equal(sight.incarnation, config->incarnation[seat]) &&
-                     !paxos_member_of(replica_core(replica), seat).abstains;
-        return sight.is_guest && !votes ? COPY : MEMBER;
+        bool votes = id_equal(status.incarnation, config->incarnation[member]) &&
+                     !paxos_member_of(replica_core(replica), member).abstains;
+        return status.is_joining && !votes ? COPY : MEMBER;
     }
-    if (sight.names_us || id_equal(sight.incarnation, config->incarnation[seat])) {
+    if (status.names_us || id_equal(status.incarnation, config->incarnation[member])) {
         return MEMBER; // the Config is in transit
     }
     if (is_empty) {
@@ -190,7 +193,7 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
                       !survey->is_restored && !survey->restores;
         return is_new ? MEMBER : EMPTY;
     }
-    return is_restored ? find_kind_of_restored(replica, survey, sight.cluster_id)
+    return is_restored ? find_kind_of_restored(replica, survey, status.cluster_id)
                        : OTHER_CLUSTER;
 }
 
@@ -200,8 +203,8 @@ static struct survey take_survey(const struct replica *replica)
     uint32_t voters = replica_view(replica)->voters & member_set_of_members(replica);
     struct survey survey = {
         .count = mask_count(voters),
-        .own = voters & 1u << replica_settings_of(replica)->core.seat,
-        .is_learner = config->is_guest != 0,
+        .own = voters & 1u << replica_settings_of(replica)->core.member_index,
+        .is_learner = config->is_joining != 0,
         .has_config = config->member_count > 0,
         .is_restored =
             replica_storage_of(replica).snapshot_slot > 0 && config->started == 0,
@@ -209,30 +212,31 @@ static struct survey take_survey(const struct replica *replica)
     };
     uint32_t forming = 0;
     survey.is_begun = survey.has_config && config->started == 0;
-    MEMBER_SET_FOREACH(seat, voters & ~survey.own)
+    MEMBER_SET_FOREACH(member, voters & ~survey.own)
     {
-        survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
-        forming |= (uint32_t)paxos_sight_of(replica_core(replica), seat).is_forming
-                   << seat;
+        survey.members[find_kind(replica, &survey, member)] |= 1u << member;
+        forming |=
+            (uint32_t)paxos_peer_status_of(replica_core(replica), member).is_forming
+            << member;
     }
     if (survey.is_learner) {
-        survey.seats[survey.has_config ? COPY : EMPTY] |= survey.own;
+        survey.members[survey.has_config ? COPY : EMPTY] |= survey.own;
     }
-    if (survey.is_learner && !survey.has_config && survey.seats[MEMBER] != 0) {
-        survey.is_begun = (survey.seats[MEMBER] & ~forming) == 0;
+    if (survey.is_learner && !survey.has_config && survey.members[MEMBER] != 0) {
+        survey.is_begun = (survey.members[MEMBER] & ~forming) == 0;
     }
     return survey;
 }
 
-void advice_add_seats(const struct replica *replica,
-                      const char *before,
-                      uint32_t seats,
-                      const char *after,
-                      struct error *out)
+void advice_add_members(const struct replica *replica,
+                        const char *before,
+                        uint32_t members,
+                        const char *after,
+                        struct error *out)
 {
-    if (seats != 0) {
+    if (members != 0) {
         error_add(out, "%s", before);
-        (void)advice_add_names(replica, seats, out);
+        (void)advice_add_names(replica, members, out);
         error_add(out, "%s", after);
     }
 }
@@ -254,26 +258,26 @@ static void add_findings(const struct replica *replica,
     };
     bool has_some = false;
     for (enum kind kind = COPY; kind < KINDS; kind++) {
-        advice_add_seats(replica, has_some ? "; " : " (", survey->seats[kind],
-                         FINDINGS[kind], out);
-        has_some = has_some || survey->seats[kind] != 0;
+        advice_add_members(replica, has_some ? "; " : " (", survey->members[kind],
+                           FINDINGS[kind], out);
+        has_some = has_some || survey->members[kind] != 0;
     }
-    advice_add_seats(replica, has_some ? "; no response from " : " (no response from ",
-                     survey->seats[UNREACHABLE], "", out);
-    error_add(out, "%s", has_some || survey->seats[UNREACHABLE] != 0 ? ")" : "");
+    advice_add_members(replica, has_some ? "; no response from " : " (no response from ",
+                       survey->members[UNREACHABLE], "", out);
+    error_add(out, "%s", has_some || survey->members[UNREACHABLE] != 0 ? ")" : "");
 }
 
 static uint32_t find_foreign(const struct survey *survey)
 {
-    const uint32_t *seats = survey->seats;
-    return seats[RESTORED] | seats[OTHER_BACKUP] | seats[OTHER_WORD] | seats[OTHER_JUMP] |
-           seats[OTHER_CLUSTER] | seats[AWAITING];
+    const uint32_t *members = survey->members;
+    return members[RESTORED] | members[OTHER_BACKUP] | members[OTHER_WORD] |
+           members[OTHER_JUMP] | members[OTHER_CLUSTER] | members[AWAITING];
 }
 
-void advice_add_list(const struct replica *replica, uint32_t seats, struct error *out)
+void advice_add_list(const struct replica *replica, uint32_t members, struct error *out)
 {
     const char *separator = "";
-    for (uint32_t left = seats; left != 0; left &= left - 1) {
+    for (uint32_t left = members; left != 0; left &= left - 1) {
         error_add(out, "%s%s", separator,
                   replica_name(replica, (uint32_t)__builtin_ctz(left)));
         separator = mask_count(left) == 2 ? " and " : ", ";
@@ -286,7 +290,7 @@ void advice_add_forming(const struct replica *replica, struct error *out)
 {
     bool is_unlisted = replica_settings_of(replica)->is_unlisted;
     uint32_t voters = replica_view(replica)->voters & member_set_of_members(replica);
-    uint32_t own = 1u << replica_settings_of(replica)->core.seat;
+    uint32_t own = 1u << replica_settings_of(replica)->core.member_index;
     error_add(out, "%s is waiting for the cluster to form: all %u %s must be running",
               replica_own_name(replica), mask_count(is_unlisted ? voters & ~own : voters),
               is_unlisted ? "nodes of CONSENS_NODES, which omits it," : "nodes");
@@ -297,12 +301,13 @@ static void add_forming_steps(const struct replica *replica,
                               uint32_t mismatched,
                               struct error *out)
 {
-    if (survey->is_begun && survey->seats[UNREACHABLE] != 0) {
+    if (survey->is_begun && survey->members[UNREACHABLE] != 0) {
         // The cluster may have started on those nodes and accepted writes.
-        advice_add_seats(replica, ". Start ", survey->seats[UNREACHABLE], " first", out);
+        advice_add_members(replica, ". Start ", survey->members[UNREACHABLE], " first",
+                           out);
         return;
     }
-    if (survey->restores || survey->seats[AWAITING] != 0) {
+    if (survey->restores || survey->members[AWAITING] != 0) {
         error_add(out,
                   ". Give all founders the same readable backup as server/restore, or "
                   "remove that setting from any that has it. If one waits for another "
@@ -316,14 +321,14 @@ static void add_forming_steps(const struct replica *replica,
                   "or start them");
         return;
     }
-    if (survey->is_restored || survey->seats[RESTORED] != 0) {
-        advice_add_seats(replica, ". To give up later writes, stop ",
-                         survey->is_restored ? mismatched : survey->own,
-                         ", move the data aside and restore there", out);
+    if (survey->is_restored || survey->members[RESTORED] != 0) {
+        advice_add_members(replica, ". To give up later writes, stop ",
+                           survey->is_restored ? mismatched : survey->own,
+                           ", move the data aside and restore there", out);
     }
-    if (survey->is_restored && survey->seats[OTHER_CLUSTER] != 0) {
-        advice_add_seats(replica, ". To rejoin that cluster, start ", survey->own,
-                         " with --join on an empty directory", out);
+    if (survey->is_restored && survey->members[OTHER_CLUSTER] != 0) {
+        advice_add_members(replica, ". To rejoin that cluster, start ", survey->own,
+                           " with --join on an empty directory", out);
     }
 }
 
@@ -333,7 +338,7 @@ static void add_forming_steps(const struct replica *replica,
  */
 static bool add_waiting_founder(const struct replica *replica, struct error *out)
 {
-    uint64_t learner_ms = current_sight(replica, 0).learner_ms;
+    uint64_t learner_ms = current_status(replica, 0).learner_ms;
     if (learner_ms == 0 || replica_now_ms(replica) > learner_ms + SEEN_MS) {
         return false;
     }
@@ -348,9 +353,9 @@ static bool add_waiting_founder(const struct replica *replica, struct error *out
 static bool
 add_forming(const struct replica *replica, const struct survey *survey, struct error *out)
 {
-    uint32_t mismatched = find_foreign(survey) | survey->seats[EMPTY];
+    uint32_t mismatched = find_foreign(survey) | survey->members[EMPTY];
     if (!survey->is_restored && mismatched == 0) {
-        return !survey->has_config && survey->seats[UNREACHABLE] == 0 &&
+        return !survey->has_config && survey->members[UNREACHABLE] == 0 &&
                add_waiting_founder(replica, out);
     }
     advice_add_forming(replica, out);
@@ -376,9 +381,9 @@ bool advice_add_recover_value(const struct replica *replica, struct error *out)
     }
     // Beside a successor, that value would make this node join it instead (Z13).
     const struct paxos_core *core = replica_core(replica);
-    MEMBER_SET_FOREACH(seat, view->peers)
+    MEMBER_SET_FOREACH(member, view->peers)
     {
-        if (origin_is_successor(paxos_sight_of(core, seat).cluster_id,
+        if (origin_is_successor(paxos_peer_status_of(core, member).cluster_id,
                                 config->cluster_id)) {
             return false;
         }
@@ -399,7 +404,7 @@ bool advice_add_recover_value(const struct replica *replica, struct error *out)
 /* If some voters were restored from a backup, offers to finish that restore as a way out. */
 static void add_restore_step(const struct survey *survey, struct error *out)
 {
-    if (survey->seats[RESTORED] != 0) {
+    if (survey->members[RESTORED] != 0) {
         error_add(out, ". To give up later writes, restore the other nodes too");
     }
 }
@@ -409,11 +414,11 @@ static void add_recovery_steps(const struct replica *replica,
                                struct error *out)
 {
     uint32_t own = survey->is_learner ? 0 : survey->own;
-    uint32_t survivors = survey->seats[MEMBER] | survey->seats[COPY] | own;
+    uint32_t survivors = survey->members[MEMBER] | survey->members[COPY] | own;
     uint32_t count = survey->count;
-    bool have_data = mask_count(survivors | survey->seats[UNREACHABLE]) == count;
+    bool have_data = mask_count(survivors | survey->members[UNREACHABLE]) == count;
     bool are_most_copies =
-        count - mask_count(survey->seats[COPY]) < paxos_quorum_promise(count);
+        count - mask_count(survey->members[COPY]) < paxos_quorum_promise(count);
     if (have_data && are_most_copies) {
         error_add(out,
                   ". If the originals are lost, start all nodes with --adopt: the "
@@ -422,12 +427,12 @@ static void add_recovery_steps(const struct replica *replica,
                   "first start it once without it");
         return;
     }
-    advice_add_seats(replica, ". Check that the volume is mounted on ",
-                     survey->seats[EMPTY] | survey->seats[AWAITING], "", out);
+    advice_add_members(replica, ". Check that the volume is mounted on ",
+                       survey->members[EMPTY] | survey->members[AWAITING], "", out);
     add_restore_step(survey, out);
     error_add(out, ". If the missing data is permanently lost, stop all nodes and run "
                    "`consens recover FILE --config CONFIG --node NAME`");
-    advice_add_seats(replica, " on ", survivors, " and", out);
+    advice_add_members(replica, " on ", survivors, " and", out);
     error_add(out, " on any other node with data");
 }
 
@@ -437,11 +442,11 @@ static bool add_stranded(const struct replica *replica, struct error *out)
     const char *own = replica_own_name(replica);
     if (old_cluster_calls_is_own_state(replica)) {
         error_add(out, "%s holds the data of an earlier cluster, whose only voter", own);
-        advice_add_seats(replica, " ", replica_view(replica)->voters,
-                         " now serves another. Stop this node, and save its data with "
-                         "`consens recover FILE`. To join the other cluster without "
-                         "that data, start it with --join on an empty directory",
-                         out);
+        advice_add_members(replica, " ", replica_view(replica)->voters,
+                           " now serves another. Stop this node, and save its data with "
+                           "`consens recover FILE`. To join the other cluster without "
+                           "that data, start it with --join on an empty directory",
+                           out);
         return true;
     }
     if (!old_cluster_calls_are_calling(replica) || !replica_view(replica)->happy) {
@@ -460,10 +465,10 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
 {
     uint32_t count = survey->count;
     uint32_t voters =
-        mask_count(survey->seats[MEMBER] | (survey->is_learner ? 0 : survey->own));
+        mask_count(survey->members[MEMBER] | (survey->is_learner ? 0 : survey->own));
     uint32_t foreign = find_foreign(survey);
     // Unreachable nodes alone have their own error message. A happy node knows of a quorum.
-    bool has_learners = voters + mask_count(survey->seats[UNREACHABLE]) < count;
+    bool has_learners = voters + mask_count(survey->members[UNREACHABLE]) < count;
     if (has_learners && voters < paxos_quorum_promise(count) &&
         !replica_view(replica)->happy) {
         error_add(out, "too few voters remain: %u of %u", voters, count);
@@ -478,24 +483,24 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
               replica_own_name(replica));
     add_findings(replica, survey, out);
     // A node of another cluster may be a stranger, or have writes of its own (Z16).
-    advice_add_seats(replica, ". To keep this cluster, start ",
-                     foreign & ~survey->seats[OTHER_CLUSTER],
-                     " with --join on an empty directory", out);
+    advice_add_members(replica, ". To keep this cluster, start ",
+                       foreign & ~survey->members[OTHER_CLUSTER],
+                       " with --join on an empty directory", out);
     add_restore_step(survey, out);
     return true;
 }
 
 /* Appends the reason why a takeover from etcd is waiting. False: none is waiting. */
-static bool add_swap(const struct replica *replica, struct error *out)
+static bool add_takeover(const struct replica *replica, struct error *out)
 {
-    const char *text = replica_settings_of(replica)->swap_advice;
+    const char *text = replica_settings_of(replica)->takeover_advice;
     error_add(out, "%s", text != NULL ? text : "");
     return text != NULL && text[0] != '\0';
 }
 
 bool advice_add(const struct replica *replica, struct error *out)
 {
-    if (add_readmission(replica, out) || add_swap(replica, out)) {
+    if (add_readmission(replica, out) || add_takeover(replica, out)) {
         return true;
     }
     // Members with a leader have replied to this learner, so the cluster needs no recovery.
@@ -514,14 +519,14 @@ bool advice_add(const struct replica *replica, struct error *out)
 
 static uint32_t find_cloned(const struct replica *replica)
 {
-    uint32_t seats = 0;
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    uint32_t members = 0;
+    MEMBER_SET_FOREACH(member_index, member_set_of_members(replica))
     {
-        struct paxos_member member = paxos_member_of(replica_core(replica), seat);
+        struct paxos_member member = paxos_member_of(replica_core(replica), member_index);
         bool is_recent = replica_now_ms(replica) < member.clone_ms + CLONES_WARNING_MS;
-        seats |= (uint32_t)(member.has_clone && is_recent) << seat;
+        members |= (uint32_t)(member.has_clone && is_recent) << member_index;
     }
-    return seats;
+    return members;
 }
 
 bool clones_add_running(const struct replica *replica, struct error *out)
@@ -530,7 +535,7 @@ bool clones_add_running(const struct replica *replica, struct error *out)
     uint32_t cloned = find_cloned(replica);
     bool is_copy = paxos_standing_of(core).obstacle == PAXOS_OBSTACLE_NAME &&
                    paxos_config_of(core)->member_count > 0;
-    if (is_copy || mask_has(cloned, replica_settings_of(replica)->core.seat)) {
+    if (is_copy || mask_has(cloned, replica_settings_of(replica)->core.member_index)) {
         error_add(
             out,
             "other nodes hear another process as %s and ignore this one, so one of the "
@@ -538,7 +543,7 @@ bool clones_add_running(const struct replica *replica, struct error *out)
             replica_own_name(replica));
         return true;
     }
-    advice_add_seats(
+    advice_add_members(
         replica, "a clone of the data directory of ", cloned,
         " has called this node within the last minute, and was ignored. Stop "
         "the clone, or cut it off from the members' peer ports",
@@ -548,16 +553,16 @@ bool clones_add_running(const struct replica *replica, struct error *out)
 
 bool clones_add_refused(const struct replica *replica, struct error *out)
 {
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
-        const char *address = replica_refused_address(replica, seat);
+        const char *address = replica_refused_address(replica, member);
         if (address != NULL) {
             error_add(
                 out,
                 "%s is silent, and a process that may be its clone calls from %s. If the "
                 "member has moved there, list that address in the configuration file of "
                 "%s and restart it. Otherwise stop the clone, and start the member",
-                replica_name(replica, seat), address, replica_own_name(replica));
+                replica_name(replica, member), address, replica_own_name(replica));
             return true;
         }
     }

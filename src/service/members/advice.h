@@ -22,24 +22,24 @@ struct health_message {
     const char *remedy; // a sentence without its period
 };
 
-/* For enum paxos_trouble. NONE stands for a reason that the leader did not give. */
-const struct health_message *health_message_of(uint32_t trouble);
+/* For enum paxos_problem. NONE stands for a reason that the leader did not give. */
+const struct health_message *health_message_of(uint32_t problem);
 
 /* ---- the data directories of the voters ---- */
 
 /* Appends the names of these members, as in "n2, n3". Returns their number. */
 uint32_t
-advice_add_names(const struct replica *replica, uint32_t seats, struct error *out);
+advice_add_names(const struct replica *replica, uint32_t members, struct error *out);
 
 /* The same for a sentence: "n2", or "n2, n3 and n4". */
-void advice_add_list(const struct replica *replica, uint32_t seats, struct error *out);
+void advice_add_list(const struct replica *replica, uint32_t members, struct error *out);
 
-/* Appends `before`, the names and `after`, unless `seats` is empty. */
-void advice_add_seats(const struct replica *replica,
-                      const char *before,
-                      uint32_t seats,
-                      const char *after,
-                      struct error *out);
+/* Appends `before`, the names and `after`, unless `members` is empty. */
+void advice_add_members(const struct replica *replica,
+                        const char *before,
+                        uint32_t members,
+                        const char *after,
+                        struct error *out);
 
 /*
  * Appends the problem, its cause and its remedy, based on the data directories that the peers

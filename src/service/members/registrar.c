@@ -46,7 +46,7 @@ static void submit_one(struct registrar *registrar,
 }
 
 /* The verdict is ignored, too. Each request has an id of its own, which no waiter has. */
-static void request_change(struct registrar *registrar, uint32_t kind, uint32_t seat)
+static void request_change(struct registrar *registrar, uint32_t kind, uint32_t member)
 {
     struct replica *replica = registrar->replica;
     registrar->is_busy = true;
@@ -54,7 +54,7 @@ static void request_change(struct registrar *registrar, uint32_t kind, uint32_t 
         registrar->change_ms = replica_now_ms(replica) + CHANGE_MS;
         const struct paxos_change change = {
             .id = UINT64_MAX - registrar->change_count++,
-            .name = card_name_digest(replica_name(replica, seat)),
+            .name = member_name_digest(replica_name(replica, member)),
             .kind = kind};
         replica_change(replica, &change);
     }
@@ -101,35 +101,35 @@ static void found(struct registrar *registrar)
     struct entry_change change = {.kind = ENTRY_FOUND,
                                   .count = 1,
                                   .entries = {make_own_entry(registrar)}};
-    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
-        const struct card *card = replica_card(replica, seat);
-        find_listed(view_of_text(registrar->settings->initial_cluster), card->name,
-                    &urls[seat]);
-        struct member_entry entry = make_entry(card->name, view_of_buffer(&urls[seat]));
+        const struct member_info *info = replica_member_info(replica, member);
+        find_listed(view_of_text(registrar->settings->initial_cluster), info->name,
+                    &urls[member]);
+        struct member_entry entry = make_entry(info->name, view_of_buffer(&urls[member]));
         if (member_entry_is_valid(&entry) && change.count < PAXOS_MEMBERS_MAX &&
-            entry_urls_overlap(entry.peer_urls, view_of_text(card->peer))) {
+            entry_urls_overlap(entry.peer_urls, view_of_text(info->peer))) {
             change.entries[change.count++] = entry;
         }
     }
     submit(registrar, &registrar->own, &change);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        buffer_fini(&urls[seat]);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        buffer_fini(&urls[member]);
     }
 }
 
 static void write_own(struct registrar *registrar, const struct member_entry *stored)
 {
     const struct member_table *table = table_of(registrar);
-    uint32_t seat = replica_settings_of(registrar->replica)->core.seat;
-    enum member_kind membership = member_kind_of(registrar->replica, seat);
+    uint32_t member = replica_settings_of(registrar->replica)->core.member_index;
+    enum member_kind membership = member_kind_of(registrar->replica, member);
     struct member_entry own = make_own_entry(registrar);
     if (table->count == 0) {
         found(registrar);
     } else if (stored == NULL && membership != MEMBER_KIND_VOTER &&
                replica_settings_of(registrar->replica)->needs_entry) {
         // Its reservation was removed while the leader was admitting it.
-        request_change(registrar, PAXOS_CHANGE_REMOVE, seat);
+        request_change(registrar, PAXOS_CHANGE_REMOVE, member);
     } else if (stored == NULL) {
         if (member_table_find_urls(table, own.peer_urls) != NULL) {
             own.peer_urls = view_of(NULL, 0);
@@ -173,15 +173,15 @@ static bool follow_config(struct registrar *registrar, const struct member_entry
 {
     const struct replica *replica = registrar->replica;
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    uint32_t seat = learner_admission_find_seat(replica, entry->name);
-    if (seat == NO_SEAT) {
+    uint32_t member = learner_admission_find_index(replica, entry->name);
+    if (member == NO_MEMBER) {
         if (entry->stage < ENTRY_ADMITTED) {
             return false;
         }
         submit_one(registrar, &registrar->leaders, ENTRY_DROP, *entry);
     } else if (entry->stage == ENTRY_STARTED && entry->is_learner &&
-               !mask_has(config->replicas, seat)) {
-        request_change(registrar, PAXOS_CHANGE_DEMOTE, seat); // a learner of etcd
+               !mask_has(config->replicas, member)) {
+        request_change(registrar, PAXOS_CHANGE_DEMOTE, member); // a learner of etcd
     } else if (entry->stage == ENTRY_CLAIMED || entry->is_learner) {
         submit_one(registrar, &registrar->leaders, ENTRY_ADMIT, *entry);
     } else {
@@ -196,11 +196,11 @@ static void promote_next(struct registrar *registrar)
     uint32_t learners = paxos_config_of(replica_core(replica))->learners;
     // In turns, so that one which lags does not hold up the others.
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
-        uint32_t seat = (uint32_t)((registrar->change_count + i) % PAXOS_MEMBERS_MAX);
-        if (mask_has(learners & replica_view(replica)->heard_mask, seat) &&
+        uint32_t member = (uint32_t)((registrar->change_count + i) % PAXOS_MEMBERS_MAX);
+        if (mask_has(learners & replica_view(replica)->heard_mask, member) &&
             member_table_find_name(table_of(registrar),
-                                   view_of_text(replica_name(replica, seat))) != NULL) {
-            request_change(registrar, PAXOS_CHANGE_PROMOTE, seat);
+                                   view_of_text(replica_name(replica, member))) != NULL) {
+            request_change(registrar, PAXOS_CHANGE_PROMOTE, member);
             return;
         }
     }

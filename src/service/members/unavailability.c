@@ -25,7 +25,8 @@ static const struct row {
     {OBSTACLE_QUORUM_SILENT, CS_NO_QUORUM, NO_QUORUM},
     {UNAVAILABILITY_OLD_STATE | OBSTACLE_LOST_SLOTS, CS_STARTING,
      "is recovering its data and cannot serve yet"},
-    {OBSTACLE_GATED | OBSTACLE_RESTORED, CS_STARTING, "is starting and cannot serve yet"},
+    {OBSTACLE_RECOVERING | OBSTACLE_RESTORED, CS_STARTING,
+     "is starting and cannot serve yet"},
     {OBSTACLE_ISOLATED, CS_NO_QUORUM, NO_QUORUM},
     {OBSTACLE_NO_LEADER | OBSTACLE_UNHAPPY, CS_NO_LEADER, NO_LEADER},
     {OBSTACLE_STALLED, CS_NO_QUORUM, "cannot get its writes stored by a quorum in time"},
@@ -57,7 +58,7 @@ static bool is_catching_up(const struct replica *replica)
         return view->decided < view->sync_length;
     }
     uint64_t trip_ms =
-        paxos_member_of(replica_core(replica), view->leader_seat).round_trip_ms;
+        paxos_member_of(replica_core(replica), view->leader_index).round_trip_ms;
     return !ballot_is(view->accepted, view->leader) ||
            replica_lag_ms(replica) >
                replica_settings_of(replica)->core.stall_ms + 2 * trip_ms;
@@ -75,7 +76,7 @@ static bool is_stalled(const struct replica *replica)
 /* A second node gets its vote only together with a third (Z6), so it does not wait for it. */
 static bool awaits_vote(const struct replica *replica)
 {
-    uint32_t own = replica_settings_of(replica)->core.seat;
+    uint32_t own = replica_settings_of(replica)->core.member_index;
     return member_kind_of(replica, own) == MEMBER_KIND_LEARNER &&
            mask_count(replica_view(replica)->voters) > 1;
 }
@@ -95,20 +96,22 @@ static inline __attribute__((always_inline)) uint32_t find(const struct replica 
                                          replica_storage_of(replica).space_error == NULL);
     found |= IF(OBSTACLE_CUT_OFF, replica_is_cut_off(replica));
     found |= IF(OBSTACLE_NO_QUORUM, replica_lacks_quorum(replica));
-    found |= IF(OBSTACLE_LEARNER, paxos_config_of(replica_core(replica))->is_guest != 0);
+    found |=
+        IF(OBSTACLE_LEARNER, paxos_config_of(replica_core(replica))->is_joining != 0);
     found |= IF(OBSTACLE_FORMING, view->role == PAXOS_FORMING);
     found |= IF(OBSTACLE_QUORUM_SILENT, !replica_hears_quorum(replica));
     found |= IF(OBSTACLE_NO_STATE, !replica_has_state(replica));
     found |= IF(OBSTACLE_RECEIVING, replica_is_receiving(replica));
     found |= IF(OBSTACLE_REPLAYING, replica_is_behind(replica));
     found |= IF(OBSTACLE_LOST_SLOTS, view->lost_first != 0);
-    found |= IF(OBSTACLE_GATED, view->role == PAXOS_GATED);
+    found |= IF(OBSTACLE_RECOVERING, view->role == PAXOS_RECOVERING);
     found |= IF(OBSTACLE_RESTORED, replica_awaits_cluster(replica));
-    found |= IF(OBSTACLE_ISOLATED, view->leader_seat == NO_SEAT && !view->quorum_heard);
-    found |= IF(OBSTACLE_NO_LEADER, view->leader_seat == NO_SEAT);
+    found |=
+        IF(OBSTACLE_ISOLATED, view->leader_index == NO_MEMBER && !view->quorum_heard);
+    found |= IF(OBSTACLE_NO_LEADER, view->leader_index == NO_MEMBER);
     found |= IF(OBSTACLE_UNHAPPY, !view->happy);
     found |= IF(OBSTACLE_STALE, replica_lag_ms(replica) > OBSTACLE_STALE_MS);
-    if (found == 0 && view->leader_seat != NO_SEAT) {
+    if (found == 0 && view->leader_index != NO_MEMBER) {
         found |= IF(OBSTACLE_STALLED, is_stalled(replica));
         found |= IF(OBSTACLE_NO_VOTE, awaits_vote(replica));
         found |= IF(OBSTACLE_CATCHING_UP, is_catching_up(replica));

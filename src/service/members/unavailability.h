@@ -21,7 +21,7 @@ enum obstacle {
     OBSTACLE_RECEIVING = 1 << 6,     // a peer's snapshot
     OBSTACLE_REPLAYING = 1 << 7,
     OBSTACLE_LOST_SLOTS = 1 << 8,
-    OBSTACLE_GATED = 1 << 9,
+    OBSTACLE_RECOVERING = 1 << 9,
     OBSTACLE_RESTORED = 1 << 10, // the state lacks its new revision (C10)
     OBSTACLE_ISOLATED = 1 << 11, // it hears neither a leader nor a quorum
     OBSTACLE_NO_LEADER = 1 << 12,
@@ -40,7 +40,7 @@ enum obstacle {
     UNAVAILABILITY_DELAYS = OBSTACLE_STALLED | OBSTACLE_NO_VOTE | OBSTACLE_CATCHING_UP,
     // Waiting for the other nodes makes no sense.
     UNAVAILABILITY_HOPELESS = OBSTACLE_STOPPING | OBSTACLE_NO_QUORUM | OBSTACLE_CUT_OFF,
-    UNAVAILABILITY_STARTING = OBSTACLE_FORMING | OBSTACLE_GATED,
+    UNAVAILABILITY_STARTING = OBSTACLE_FORMING | OBSTACLE_RECOVERING,
     // These explain why a request has reached its deadline.
     UNAVAILABILITY_LATE = UNAVAILABILITY_STARTING | OBSTACLE_RECEIVING |
                           OBSTACLE_ISOLATED | OBSTACLE_NO_LEADER,

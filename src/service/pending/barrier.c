@@ -106,7 +106,7 @@ static bool may_ask(const struct barrier *barrier)
 static uint64_t find_refresh_ms(const struct barrier *barrier)
 {
     const struct replica *replica = barrier->replica;
-    if (replica_view(replica)->leader_seat == NO_SEAT) {
+    if (replica_view(replica)->leader_index == NO_MEMBER) {
         return UINT64_MAX;
     }
     uint64_t beat_ms = replica_settings_of(replica)->core.heartbeat_ms;

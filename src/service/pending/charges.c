@@ -75,7 +75,7 @@ void charges_end_kept(struct charges *charges, uint64_t applied_id, uint64_t now
 void charges_review(struct charges *charges, const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
-    bool has_lost_leader = view->leader_seat == NO_SEAT ||
+    bool has_lost_leader = view->leader_index == NO_MEMBER ||
                            paxos_ballot_compare(view->leader, charges->leader) != 0;
     charges->leader = view->leader;
     charges_end_kept(charges, 0, has_lost_leader ? UINT64_MAX : replica_now_ms(replica));

@@ -13,7 +13,7 @@
 enum { NODE_BITS = 20 }; // of a term; the round has the 32 above them
 
 /*
- * A founder's node number is its seat plus 1. That of a later member is 32 random bits, of which
+ * A founder's node number is its index plus 1. That of a later member is 32 random bits, of which
  * the highest 19 count: if two such members share these and lead in one round, they share a term.
  */
 uint64_t cluster_term_of(struct paxos_ballot ballot)
@@ -46,7 +46,7 @@ void cluster_stamp(const struct replica *replica,
     if (identity->is_etcd && table->count > 0) {
         response->member_id = cluster_id_of_member(replica, replica_own_name(replica));
     }
-    if (!identity->is_etcd || identity->sight == SEES_NOTHING ||
+    if (!identity->is_etcd || identity->visibility == SEES_NOTHING ||
         response->result.status == CS_UNAUTHORIZED) {
         return;
     }
@@ -70,19 +70,19 @@ static bool reports_full(const struct replica *replica)
 
 bool cluster_is_learner(const struct replica *replica)
 {
-    uint32_t own = replica_settings_of(replica)->core.seat;
+    uint32_t own = replica_settings_of(replica)->core.member_index;
     return unavailability_find(replica, OBSTACLE_LEARNER) != 0 ||
            member_kind_of(replica, own) != MEMBER_KIND_VOTER;
 }
 
-static uint32_t find_troubles(const struct replica *replica, bool serves_etcd)
+static uint32_t find_problems(const struct replica *replica, bool serves_etcd)
 {
     bool is_joining =
         unavailability_find(replica, OBSTACLE_LEARNER | OBSTACLE_NO_VOTE) != 0;
-    return (reports_full(replica) ? TROUBLE_FULL : 0u) |
-           (cluster_is_learner(replica) ? TROUBLE_NO_VOTE : 0u) |
-           (is_joining ? TROUBLE_JOINING : 0u) |
-           (serves_etcd && replica_has_state(replica) ? 0u : TROUBLE_UNREADABLE);
+    return (reports_full(replica) ? PROBLEM_FULL : 0u) |
+           (cluster_is_learner(replica) ? PROBLEM_NO_VOTE : 0u) |
+           (is_joining ? PROBLEM_JOINING : 0u) |
+           (serves_etcd && replica_has_state(replica) ? 0u : PROBLEM_UNREADABLE);
 }
 
 static void take_entry(const struct member_entry *entry, struct cluster_member *member)
@@ -94,13 +94,14 @@ static void take_entry(const struct member_entry *entry, struct cluster_member *
 }
 
 /* Config may be ahead of this node's state, in which the reservation has no name yet. */
-static const struct member_entry *find_entry(const struct replica *replica, uint32_t seat)
+static const struct member_entry *find_entry(const struct replica *replica,
+                                             uint32_t member)
 {
-    const struct card *card = replica_card(replica, seat);
+    const struct member_info *info = replica_member_info(replica, member);
     const struct member_entry *named =
-        member_table_find_name(table_of(replica), view_of_text(card->name));
+        member_table_find_name(table_of(replica), view_of_text(info->name));
     const struct member_entry *placed =
-        member_table_find_urls(table_of(replica), view_of_text(card->peer));
+        member_table_find_urls(table_of(replica), view_of_text(info->peer));
     return named == NULL && placed != NULL && placed->stage == ENTRY_RESERVED ? placed
                                                                               : named;
 }
@@ -113,22 +114,23 @@ static int compare_ids(const void *left, const void *right)
 
 /* A started entry whose name Config lacks is about to be dropped (Z15). */
 static void list_members(const struct replica *replica,
-                         enum sight sight,
+                         enum visibility visibility,
                          struct cluster_report *report)
 {
     const struct member_table *table = table_of(replica);
     uint32_t shown = 0; // mask of entries
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member_index, member_set_of_members(replica))
     {
         struct cluster_member *member = &report->members[report->member_count++];
-        const struct member_entry *entry = find_entry(replica, seat);
-        enum member_kind membership = member_kind_of(replica, seat);
-        member->name = view_of_text(replica_name(replica, seat));
+        const struct member_entry *entry = find_entry(replica, member_index);
+        enum member_kind membership = member_kind_of(replica, member_index);
+        member->name = view_of_text(replica_name(replica, member_index));
         member->id = cluster_member_id(member->name);
         member->url = kv_url_of(replica_state(replica), member->name);
-        member->is_learner = sight != SEES_NOTHING && membership != MEMBER_KIND_VOTER;
-        if (sight == SEES_ALL) {
-            member->peer = view_of_text(replica_card(replica, seat)->peer);
+        member->is_learner =
+            visibility != SEES_NOTHING && membership != MEMBER_KIND_VOTER;
+        if (visibility == SEES_ALL) {
+            member->peer = view_of_text(replica_member_info(replica, member_index)->peer);
         }
         if (entry != NULL) {
             take_entry(entry, member);
@@ -152,21 +154,21 @@ static void list_members(const struct replica *replica,
 }
 
 void cluster_write_report(const struct replica *replica,
-                          enum sight sight,
+                          enum visibility visibility,
                           bool serves_etcd,
                           struct cs_buffer *out)
 {
     const struct kv *kv = replica_state(replica);
-    struct cluster_report report = {.troubles = find_troubles(replica, serves_etcd)};
-    list_members(replica, sight, &report);
-    if (sight != SEES_NOTHING) {
+    struct cluster_report report = {.problems = find_problems(replica, serves_etcd)};
+    list_members(replica, visibility, &report);
+    if (visibility != SEES_NOTHING) {
         const char *leader = replica_leader_name(replica);
         report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
         report.state_bytes_max = replica_state_limit(replica).bytes_max;
         report.is_full = reports_full(replica) || replica_lacks_room(replica);
         report.compaction_mark = kv_compaction_mark(kv);
     }
-    if (sight == SEES_ALL) {
+    if (visibility == SEES_ALL) {
         report.decided = replica_view(replica)->decided;
         report.applied = replica_applied(replica);
         report.state_bytes = kv_bytes(kv);

@@ -30,7 +30,7 @@ bool cluster_is_learner(const struct replica *replica);
  * addresses, slots and bytes.
  */
 void cluster_write_report(const struct replica *replica,
-                          enum sight sight,
+                          enum visibility visibility,
                           bool serves_etcd, // etcd_admission_serves()
                           struct cs_buffer *out);
 

@@ -23,9 +23,11 @@ bool errors_add_learners(const struct replica *replica, struct error *out)
     return count > 0;
 }
 
-bool errors_add_too_old(const struct replica *replica, uint32_t seats, struct error *out)
+bool errors_add_too_old(const struct replica *replica,
+                        uint32_t members,
+                        struct error *out)
 {
-    uint32_t count = advice_add_names(replica, seats, out);
+    uint32_t count = advice_add_names(replica, members, out);
     if (count > 0) {
         error_add(out,
                   " %s a release before " RELEASE_OLDEST_PEER ", which is too old to run "
@@ -116,7 +118,7 @@ static void add_receiving(const struct replica *replica, struct error *out)
         error_add(out, " (%llu of %llu MB from %s)",
                   (unsigned long long)(storage.receive_offset / 1000000),
                   (unsigned long long)(storage.receive_bytes / 1000000),
-                  replica_name(replica, storage.receive_seat));
+                  replica_name(replica, storage.receive_member));
     }
 }
 
@@ -129,7 +131,7 @@ bool errors_add_repair(const struct replica *replica, struct error *out)
     cs_slot first = 0;
     cs_slot last = 0;
     replica_lost_slots(replica, &first, &last);
-    if (paxos_config_of(replica_core(replica))->is_guest != 0) {
+    if (paxos_config_of(replica_core(replica))->is_joining != 0) {
         add_learner(replica, out);
         return true;
     }
@@ -161,7 +163,7 @@ static void add_starting(const struct replica *replica, struct error *out)
         return;
     }
     if (replica_view(replica)->role == PAXOS_FOLLOWER &&
-        replica_view(replica)->leader_seat != NO_SEAT) {
+        replica_view(replica)->leader_index != NO_MEMBER) {
         error_add(out,
                   "%s has not yet caught up with the leader. Nothing was applied; retry, "
                   "or use another node",
@@ -185,8 +187,9 @@ static void add_starting(const struct replica *replica, struct error *out)
                   "If its data directory is not a copy, start it without --adopt",
                   own);
     } else {
-        uint32_t others = paxos_quorum_promise(mask_count(voters)) -
-                          mask_has(voters, replica_settings_of(replica)->core.seat);
+        uint32_t others =
+            paxos_quorum_promise(mask_count(voters)) -
+            mask_has(voters, replica_settings_of(replica)->core.member_index);
         error_add(out, "%s has just started and must first contact %s", own,
                   plural_of(others, "other node").text);
     }
@@ -235,7 +238,7 @@ static void add_timed_out(const struct replica *replica,
                   "with consistency=local",
                   own);
     } else if (replica_awaits_level(replica) &&
-               replica_view(replica)->leader_seat != NO_SEAT) {
+               replica_view(replica)->leader_index != NO_MEMBER) {
         error_add(
             out,
             "%s has not reached cluster level %d, so the write was not proposed and "
@@ -323,14 +326,14 @@ bool errors_add_etcd_quota(const struct replica *replica, struct error *out)
         "raise it and restart the members one at a time",
         (unsigned long long)kv_bytes(replica_state(replica)),
         (unsigned long long)limit.bytes_max, is_certain ? "" : " or the memory",
-        replica_name(replica, limit.seat));
+        replica_name(replica, limit.member_index));
     return true;
 }
 
 static void add_memory_full(const struct replica *replica, struct error *out)
 {
     struct state_limit limit = replica_state_limit(replica);
-    const char *name = replica_name(replica, limit.seat);
+    const char *name = replica_name(replica, limit.member_index);
     unsigned long long bytes = kv_bytes(replica_state(replica));
     unsigned long long bytes_max = limit.bytes_max;
     if (limit.bytes_max == UINT64_MAX) {
@@ -368,7 +371,7 @@ static void add_no_leader(const struct replica *replica, struct error *out)
     const char *own = replica_own_name(replica);
     bool is_cut_off = replica_is_cut_off(replica);
     uint32_t leader =
-        is_cut_off ? replica_liveness_of(replica)->missed_leader : view->leader_seat;
+        is_cut_off ? replica_liveness_of(replica)->missed_leader : view->leader_index;
     if (paxos_is_held_by_disk(replica_core(replica))) {
         bool is_full = replica_storage_of(replica).space_error != NULL;
         error_add(out,

@@ -15,8 +15,10 @@ void errors_set_status(const struct replica *replica,
                        enum cs_status status,
                        const struct waiter *waiter,
                        struct error *out);
-/* Appends that these peers are too old, and the remedy. False: `seats` is empty. */
-bool errors_add_too_old(const struct replica *replica, uint32_t seats, struct error *out);
+/* Appends that these peers are too old, and the remedy. False: `members` is empty. */
+bool errors_add_too_old(const struct replica *replica,
+                        uint32_t members,
+                        struct error *out);
 /* "2 of 3 nodes cannot be reached from n1 (no response from n2, n3); ..." */
 void errors_add_no_quorum(const struct replica *replica, struct error *out);
 /* Explains the limit of the data. Returns false unless quota-backend-bytes may set it. */

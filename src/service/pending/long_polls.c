@@ -81,7 +81,7 @@ void long_polls_wake_queue(struct long_polls *polls, struct queue *queue)
  */
 static void plan_yield(const struct long_polls *polls, struct queue *queue)
 {
-    uint32_t own = 1u << replica_settings_of(polls->replica)->core.seat;
+    uint32_t own = 1u << replica_settings_of(polls->replica)->core.member_index;
     uint32_t members = replica_view(polls->replica)->members | own;
     uint64_t revision = kv_revision(replica_state(polls->replica));
     if (digest_words(&revision, 1).low % mask_count(members) ==

@@ -50,7 +50,7 @@ void responder_send_public(struct responder *responder,
                            struct cs_view value)
 {
     struct response response = {.id = from->ticket, .result.value = value};
-    if (from->identity.sight == SEES_NOTHING) {
+    if (from->identity.visibility == SEES_NOTHING) {
         responder->callbacks.respond(responder->callbacks.context, from->client,
                                      &response);
     } else {
@@ -217,7 +217,7 @@ static void set_overloaded(const struct responder *responder,
 {
     const struct waiters *waiters = &responder->waiters;
     const char *plain = limit_count_refusal(RESOURCE_REQUESTS);
-    if (from->identity.sight != SEES_ALL) {
+    if (from->identity.visibility != SEES_ALL) {
         (void)error_set(out, "%s", plain);
         return;
     }

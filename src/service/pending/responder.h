@@ -40,8 +40,8 @@ static inline struct requester requester_of(const struct service_settings *setti
                                             uint64_t client,
                                             const struct request *request)
 {
-    uint8_t sight = settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
-    return (struct requester){client, request->ticket, {.sight = sight}, NULL};
+    uint8_t visibility = settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
+    return (struct requester){client, request->ticket, {.visibility = visibility}, NULL};
 }
 
 struct responder {

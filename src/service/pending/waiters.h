@@ -95,7 +95,7 @@ struct waiter {
                             // BACKUP: of the snapshot; 0: none yet
     cs_slot min_slot;       // BACKUP: the snapshot must include this slot
     uint64_t offset;        // BACKUP: of the part
-    uint32_t target;        // HANDOVER, changes: member index; NO_SEAT: not known
+    uint32_t target;        // HANDOVER, changes: member index; NO_MEMBER: not known
     uint32_t lane;          // of its connection
     uint64_t charge;        // SUBMITTED: see charges.h
     uint64_t charged_ms;

@@ -11,7 +11,7 @@
 uint64_t endpoints_cluster_of(const struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    bool can_serve = config->is_guest == 0 && replica_has_state(replica) &&
+    bool can_serve = config->is_joining == 0 && replica_has_state(replica) &&
                      !replica_is_receiving(replica);
     return can_serve ? config->cluster_id.high : 0;
 }
@@ -28,14 +28,14 @@ void endpoints_write_report(const struct replica *replica,
         .generation = paxos_latest_of(replica_core(replica))->generation,
         .is_ready = health_is_ready(replica),
     };
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
-        const struct card *card = replica_card(replica, seat);
+        const struct member_info *info = replica_member_info(replica, member);
         struct cs_view announced =
-            kv_url_of(replica_state(replica), view_of_text(card->name));
+            kv_url_of(replica_state(replica), view_of_text(info->name));
         report.members[report.member_count++] =
-            (struct member_ports){.client = view_of_text(card->client),
-                                  .secure = view_of_text(card->secure),
+            (struct member_ports){.client = view_of_text(info->client),
+                                  .secure = view_of_text(info->secure),
                                   .inner = announcement_unpack(announced).inner_client};
     }
     endpoints_report_pack(out, &report);

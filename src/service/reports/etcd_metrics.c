@@ -126,11 +126,11 @@ static void write_by_peer(const struct replica *replica,
                           const char *label,
                           const uint64_t values[PAXOS_MEMBERS_MAX])
 {
-    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
-        const struct id_text id = id_of(replica, replica_name(replica, seat));
+        const struct id_text id = id_of(replica, replica_name(replica, member));
         const struct metric_label labels[] = {{label, id.digits}, {0}};
-        metric_add(&metric, labels, values[seat]);
+        metric_add(&metric, labels, values[member]);
     }
 }
 
@@ -138,8 +138,8 @@ static void write_frames(const struct status_facts *facts, struct cs_buffer *out
 {
     const struct replica *replica = facts->replica;
     uint64_t received_bytes[PAXOS_MEMBERS_MAX];
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        received_bytes[seat] = replica_stats_of(replica)->peers[seat].received_bytes;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        received_bytes[member] = replica_stats_of(replica)->peers[member].received_bytes;
     }
     write_by_peer(replica,
                   metric_of(out, "counter", "etcd_network_peer_received_bytes_total",
@@ -160,13 +160,13 @@ static void write_contacts(const struct replica *replica, struct cs_buffer *out)
     const struct id_text own = id_of(replica, replica_own_name(replica));
     struct metric active = metric_of(out, "gauge", "etcd_network_active_peers",
                                      "1 if this node is in contact with the peer.");
-    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
-        const struct id_text id = id_of(replica, replica_name(replica, seat));
+        const struct id_text id = id_of(replica, replica_name(replica, member));
         const struct metric_label labels[] = {{"Local", own.digits},
                                               {"Remote", id.digits},
                                               {0}};
-        metric_add(&active, labels, replica_view(replica)->heard_mask >> seat & 1u);
+        metric_add(&active, labels, replica_view(replica)->heard_mask >> member & 1u);
     }
 }
 
@@ -176,12 +176,12 @@ static void write_round_trips(const struct replica *replica, struct cs_buffer *o
         metric_of(out, "histogram", "etcd_network_peer_round_trip_time_seconds",
                   "Time from a heartbeat to the peer's reply.");
     trips.has_alert_bound = true;
-    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
-        const struct id_text id = id_of(replica, replica_name(replica, seat));
+        const struct id_text id = id_of(replica, replica_name(replica, member));
         const struct metric_label labels[] = {{"To", id.digits}, {0}};
         metric_add_timings(&trips, labels,
-                           &replica_stats_of(replica)->peers[seat].round_trips);
+                           &replica_stats_of(replica)->peers[member].round_trips);
     }
 }
 

@@ -6,7 +6,7 @@
 
 static void add_delay(const struct replica *replica, uint32_t delays, struct error *out)
 {
-    const char *leader = replica_name(replica, replica_view(replica)->leader_seat);
+    const char *leader = replica_name(replica, replica_view(replica)->leader_index);
     if ((delays & OBSTACLE_STALLED) != 0) {
         error_add(out,
                   "%s has seen no commit for %llu ms, although writes are pending: a "

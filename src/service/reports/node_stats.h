@@ -38,7 +38,7 @@ struct security_stats { // all 0 before the node fills it in
     uint64_t client_ca_expiry_s;   // likewise, of server/tls/client-ca
     uint64_t client_handshakes_refused;
     uint64_t peer_handshakes_refused;
-    uint64_t peer_sent_bytes[PAXOS_MEMBERS_MAX]; // by seat
+    uint64_t peer_sent_bytes[PAXOS_MEMBERS_MAX]; // by member index
     uint64_t peer_dropped_frames[PAXOS_MEMBERS_MAX];
     struct error warnings[NODE_STATS_WARNINGS]; // "": none
     const struct caller_usage *usage;           // the service adds this

@@ -1,7 +1,7 @@
 /*
  * overview.c - combines this node's view with its peers' reports, so that one node's status shows
- * the faults of the whole cluster. Sets of members are masks of seats; `cuts[seat]` has the members
- * to which that seat's link fails.
+ * the faults of the whole cluster. Sets of members are bit masks; `cuts[member]` has the members
+ * to which that member's link fails.
  */
 #include "service/reports/overview.h"
 
@@ -18,14 +18,14 @@
 #include <stdlib.h>
 
 /* True if no link among these members fails, so that they could work as a quorum. */
-static bool are_all_linked(uint32_t seats, const uint32_t *cuts)
+static bool are_all_linked(uint32_t members, const uint32_t *cuts)
 {
     uint32_t unlinked = 0;
-    MEMBER_SET_FOREACH(seat, seats)
+    MEMBER_SET_FOREACH(member, members)
     {
-        unlinked |= cuts[seat];
+        unlinked |= cuts[member];
     }
-    return (seats & unlinked) == 0;
+    return (members & unlinked) == 0;
 }
 
 /*
@@ -55,14 +55,14 @@ static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unr
         view->voter_mask & paxos_fit_members(replica_core(reports->replica)) & ~unready;
     uint32_t current = peer_reports_find_current(reports);
     // After a break in contact, this node needs seconds to see that a peer's log stands still.
-    MEMBER_SET_FOREACH(seat, current)
+    MEMBER_SET_FOREACH(member, current)
     {
-        sound &= ~((uint32_t)!reports->kept[seat].report.is_fit << seat);
+        sound &= ~((uint32_t)!reports->kept[member].report.is_fit << member);
     }
     const struct link_map map = peer_reports_map_links(reports, 0);
     sound &= map.running;
     // A follower whose link carries only heartbeats may be ready, but gets no further write.
-    sound &= view->leader_seat != NO_SEAT ? ~map.cuts[view->leader_seat] : UINT32_MAX;
+    sound &= view->leader_index != NO_MEMBER ? ~map.cuts[view->leader_index] : UINT32_MAX;
     uint32_t fatal_count = PAXOS_MEMBERS_MAX;
     for (uint32_t lost = 0; lost <= sound; lost++) {
         if (mask_count(lost) < fatal_count &&
@@ -83,26 +83,26 @@ static void find_lasting_cuts(const struct peer_reports *reports,
 {
     const struct link_map map = peer_reports_map_links(reports, hidden);
     out->links_known = map.known;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        out->cuts[seat] = map.cuts[seat] & peer_reports_find_cut(reports, seat) &
-                          UINT32_MAX << (seat + 1);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        out->cuts[member] = map.cuts[member] & peer_reports_find_cut(reports, member) &
+                            UINT32_MAX << (member + 1);
     }
 }
 
 static uint64_t
-clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other)
+clock_gap_ms(const struct overview *overview, uint32_t member, uint32_t other)
 {
-    return (uint64_t)llabs(overview->clock_offset_ms[seat] -
+    return (uint64_t)llabs(overview->clock_offset_ms[member] -
                            overview->clock_offset_ms[other]);
 }
 
 /* True unless the member's clock agrees with a majority, which stands in for the true time. */
-static bool is_out_of_sync(const struct overview *overview, uint32_t seat)
+static bool is_out_of_sync(const struct overview *overview, uint32_t member)
 {
     uint32_t agreeing_count = 0;
     MEMBER_SET_FOREACH(other, overview->known)
     {
-        agreeing_count += clock_gap_ms(overview, seat, other) <= OVERVIEW_CLOCK_MS;
+        agreeing_count += clock_gap_ms(overview, member, other) <= OVERVIEW_CLOCK_MS;
     }
     return 2 * agreeing_count <= mask_count(overview->known);
 }
@@ -117,27 +117,27 @@ void overview_take(const struct peer_reports *reports,
                    struct overview *out)
 {
     const struct replica *replica = reports->replica;
-    uint32_t own = replica_settings_of(replica)->core.seat;
+    uint32_t own = replica_settings_of(replica)->core.member_index;
     uint32_t heard = member_set_of_members(replica) & ~member_set_of_unheard(replica);
     *out = (struct overview){.replica = replica, .known = 1u << own};
     out->reports[own] = peer_reports_describe(reports, warnings);
     out->unready = (uint32_t)(out->reports[own].obstacle[0] != '\0') << own;
     uint32_t current = peer_reports_find_current(reports);
-    MEMBER_SET_FOREACH(seat, current & heard)
+    MEMBER_SET_FOREACH(member, current & heard)
     {
-        const struct kept_report *kept = &reports->kept[seat];
-        out->unready |= (uint32_t)(kept->report.obstacle[0] != '\0') << seat;
+        const struct kept_report *kept = &reports->kept[member];
+        out->unready |= (uint32_t)(kept->report.obstacle[0] != '\0') << member;
         if (has_credential || !kept->report.is_private) {
-            out->known |= 1u << seat;
-            out->reports[seat] = kept->report;
-            out->clock_offset_ms[seat] =
+            out->known |= 1u << member;
+            out->reports[member] = kept->report;
+            out->clock_offset_ms[member] =
                 (int64_t)kept->lead_ms - (int64_t)kept->report.lead_ms;
         }
     }
-    MEMBER_SET_FOREACH(seat, out->known)
+    MEMBER_SET_FOREACH(member, out->known)
     {
-        out->warning |= (uint32_t)(out->reports[seat].warnings[0] != '\0') << seat;
-        out->out_of_sync |= (uint32_t)is_out_of_sync(out, seat) << seat;
+        out->warning |= (uint32_t)(out->reports[member].warnings[0] != '\0') << member;
+        out->out_of_sync |= (uint32_t)is_out_of_sync(out, member) << member;
     }
     if (replica_now_ms(replica) < reports->clocks_settled_ms) {
         out->out_of_sync = 0;
@@ -156,10 +156,10 @@ void overview_take(const struct peer_reports *reports,
 }
 
 /* Why an unready member cannot serve. The text follows its name. */
-static const char *obstacle_of(const struct overview *overview, uint32_t seat)
+static const char *obstacle_of(const struct overview *overview, uint32_t member)
 {
-    return mask_has(overview->known, seat) ? overview->reports[seat].obstacle
-                                           : "cannot serve";
+    return mask_has(overview->known, member) ? overview->reports[member].obstacle
+                                             : "cannot serve";
 }
 
 /* ---- the warnings and findings of /-/status ---- */
@@ -169,9 +169,9 @@ static const char *obstacle_of(const struct overview *overview, uint32_t seat)
  * with the same problems share one.
  */
 
-static uint32_t own_seat(const struct overview *overview)
+static uint32_t own_index(const struct overview *overview)
 {
-    return replica_settings_of(overview->replica)->core.seat;
+    return replica_settings_of(overview->replica)->core.member_index;
 }
 
 /* Names the peers that have the same kind of problem, since findings leave those out. */
@@ -180,10 +180,10 @@ add_others(const struct overview *overview, const char *name, struct error *out)
 {
     const struct cs_view kind = view_of_text(name);
     uint32_t others = 0;
-    MEMBER_SET_FOREACH(seat, overview->warning & ~(1u << own_seat(overview)))
+    MEMBER_SET_FOREACH(member, overview->warning & ~(1u << own_index(overview)))
     {
-        others |= (uint32_t)warning_kinds_has(overview->reports[seat].warnings, kind)
-                  << seat;
+        others |= (uint32_t)warning_kinds_has(overview->reports[member].warnings, kind)
+                  << member;
     }
     if (others != 0 && warning_kinds_problem(kind) != NULL) {
         error_add(out, ". ");
@@ -198,7 +198,7 @@ uint32_t overview_write_warnings(const struct overview *overview,
                                  const struct log_term *glossary,
                                  struct json *json)
 {
-    const char *kinds = overview->reports[own_seat(overview)].warnings;
+    const char *kinds = overview->reports[own_index(overview)].warnings;
     uint32_t count = 0;
     json_open_array(json, "warnings");
     for (const char *name, *text; warning_kinds_next(&warnings, &name, &text);) {
@@ -222,86 +222,88 @@ uint32_t overview_write_warnings(const struct overview *overview,
 /* ---- the peers ---- */
 
 /* The problems of a member that this node's own warnings do not name (warning_kinds.h). */
-static struct error describe_problems(const struct overview *overview, uint32_t seat)
+static struct error describe_problems(const struct overview *overview, uint32_t member)
 {
-    return warning_kinds_describe(overview->reports[seat].warnings,
-                                  overview->reports[own_seat(overview)].warnings);
+    return warning_kinds_describe(overview->reports[member].warnings,
+                                  overview->reports[own_index(overview)].warnings);
 }
 
-/* The voters whose trouble this node's warnings `learners` and `stuck` explain. */
+/* The voters whose problem this node's warnings `learners` and `stuck` explain. */
 static uint32_t find_explained(const struct overview *overview)
 {
     const struct paxos_view *view = replica_view(overview->replica);
-    const char *kinds = overview->reports[own_seat(overview)].warnings;
+    const char *kinds = overview->reports[own_index(overview)].warnings;
     bool names_learners = warning_kinds_has(kinds, view_of_text("learners"));
     return paxos_stuck_voters(replica_core(overview->replica)) |
            (names_learners ? view->voters & ~view->voter_mask : 0);
 }
 
 /* Why a peer cannot serve; "" if it can, has the same reason as this node, or lacks a link. */
-static const char *find_obstacle(const struct overview *overview, uint32_t seat)
+static const char *find_obstacle(const struct overview *overview, uint32_t member)
 {
-    uint32_t leader = replica_view(overview->replica)->leader_seat;
-    bool is_cut = leader != NO_SEAT && (mask_has(overview->cuts[seat], leader) ||
-                                        mask_has(overview->cuts[leader], seat));
-    const char *own = overview->reports[own_seat(overview)].obstacle;
-    const char *obstacle = obstacle_of(overview, seat);
-    return mask_has(overview->unready, seat) && !is_cut && strcmp(obstacle, own) != 0
+    uint32_t leader = replica_view(overview->replica)->leader_index;
+    bool is_cut = leader != NO_MEMBER && (mask_has(overview->cuts[member], leader) ||
+                                          mask_has(overview->cuts[leader], member));
+    const char *own = overview->reports[own_index(overview)].obstacle;
+    const char *obstacle = obstacle_of(overview, member);
+    return mask_has(overview->unready, member) && !is_cut && strcmp(obstacle, own) != 0
                ? obstacle
                : "";
 }
 
-/* The peers among `seats` that serve, and have exactly these problems. */
+/* The peers among `members` that serve, and have exactly these problems. */
 static uint32_t
-find_alike(const struct overview *overview, uint32_t seats, const char *problems)
+find_alike(const struct overview *overview, uint32_t members, const char *problems)
 {
     uint32_t alike = 0;
-    MEMBER_SET_FOREACH(seat, seats)
+    MEMBER_SET_FOREACH(member, members)
     {
-        const struct error other = describe_problems(overview, seat);
-        alike |= (uint32_t)(find_obstacle(overview, seat)[0] == '\0' &&
+        const struct error other = describe_problems(overview, member);
+        alike |= (uint32_t)(find_obstacle(overview, member)[0] == '\0' &&
                             strcmp(other.text, problems) == 0)
-                 << seat;
+                 << member;
     }
     return alike;
 }
 
 /* A report has only the kinds of the warnings, so a finding leads to that node for the details. */
-static void add_source(const struct overview *overview, uint32_t seat, struct error *out)
+static void
+add_source(const struct overview *overview, uint32_t member, struct error *out)
 {
-    const char *name = replica_name(overview->replica, seat);
-    if (warning_kinds_has(overview->reports[seat].warnings, view_of_text("stopping"))) {
+    const char *name = replica_name(overview->replica, member);
+    if (warning_kinds_has(overview->reports[member].warnings, view_of_text("stopping"))) {
         return;
     }
     error_add(out,
-              replica_card(overview->replica, seat)->client[0] != '\0'
+              replica_member_info(overview->replica, member)->client[0] != '\0'
                   ? ". For details, run `consens status --node %s`"
                   : ". For details, read the log of %s",
               name);
 }
 
-static void write_troubles(const struct overview *overview, struct json *json)
+static void write_problems(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
     uint32_t left = (overview->unready | overview->warning) &
                     replica_view(replica)->peers & ~find_explained(overview);
     while (left != 0) {
-        uint32_t seat = (uint32_t)__builtin_ctz(left);
-        const char *obstacle = find_obstacle(overview, seat);
-        const struct error problems = describe_problems(overview, seat);
-        uint32_t seats =
-            obstacle[0] != '\0' ? 1u << seat : find_alike(overview, left, problems.text);
-        left &= ~seats;
+        uint32_t member = (uint32_t)__builtin_ctz(left);
+        const char *obstacle = find_obstacle(overview, member);
+        const struct error problems = describe_problems(overview, member);
+        uint32_t members = obstacle[0] != '\0'
+                               ? 1u << member
+                               : find_alike(overview, left, problems.text);
+        left &= ~members;
         struct error text = {0};
-        advice_add_list(replica, seats, &text);
+        advice_add_list(replica, members, &text);
         if (obstacle[0] != '\0') {
             error_add(&text, " %s%s", obstacle, problems.text[0] != '\0' ? ". It" : "");
         }
         if (problems.text[0] != '\0') {
-            error_add(&text, " %s %s", mask_count(seats) == 1 ? "has" : "have",
+            error_add(&text, " %s %s", mask_count(members) == 1 ? "has" : "have",
                       problems.text);
         }
-        add_source(overview, seat, &text);
+        add_source(overview, member, &text);
         if (obstacle[0] != '\0' || problems.text[0] != '\0') {
             json_put_text(json, NULL, text.text);
         }
@@ -309,32 +311,34 @@ static void write_troubles(const struct overview *overview, struct json *json)
 }
 
 /* Only members exchange reports. The warnings explain a node that has not joined or founded yet. */
-static bool should_have_reported(const struct replica *replica, uint32_t seat)
+static bool should_have_reported(const struct replica *replica, uint32_t member_index)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-    return config->started != 0 && config->is_guest == 0 && member.is_known &&
-           !member.is_guest;
+    const struct paxos_member member =
+        paxos_member_of(replica_core(replica), member_index);
+    return config->started != 0 && config->is_joining == 0 && member.is_known &&
+           !member.is_joining;
 }
 
 /* Adds a finding if the peer's state is unknown, or its release differs. */
-static void write_peer(const struct overview *overview, uint32_t seat, struct json *json)
+static void
+write_peer(const struct overview *overview, uint32_t member, struct json *json)
 {
     const struct replica *replica = overview->replica;
-    const char *name = replica_name(replica, seat);
-    const char *release = overview->reports[seat].release;
-    const char *own = overview->reports[own_seat(overview)].release;
+    const char *name = replica_name(replica, member);
+    const char *release = overview->reports[member].release;
+    const char *own = overview->reports[own_index(overview)].release;
     struct error text = {0};
     if (mask_has(overview->unknown & ~overview->unready & ~find_explained(overview),
-                 seat) &&
-        should_have_reported(replica, seat)) {
+                 member) &&
+        should_have_reported(replica, member)) {
         (void)error_set(&text, "the state of %s is unknown: %s", name,
-                        mask_has(overview->hidden, seat)
+                        mask_has(overview->hidden, member)
                             ? "it shows its state only to callers with a credential"
-                        : mask_has(overview->late, seat)
+                        : mask_has(overview->late, member)
                             ? "its reports are late. Check its load and its link"
                             : "it has sent no report yet");
-    } else if (mask_has(overview->known, seat) && strcmp(release, own) != 0) {
+    } else if (mask_has(overview->known, member) && strcmp(release, own) != 0) {
         (void)error_set(&text, "%s runs release %s, and %s runs %s", name, release,
                         replica_own_name(replica), own);
     }
@@ -347,15 +351,15 @@ static void write_peer(const struct overview *overview, uint32_t seat, struct js
 static void write_links(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
-    uint32_t own = 1u << own_seat(overview);
+    uint32_t own = 1u << own_index(overview);
     uint32_t stated = replica_lacks_quorum(replica) ? 0 : member_set_of_unheard(replica);
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
-        MEMBER_SET_FOREACH(other, overview->cuts[seat])
+        MEMBER_SET_FOREACH(other, overview->cuts[member])
         {
-            uint32_t ends = 1u << seat | 1u << other;
+            uint32_t ends = 1u << member | 1u << other;
             struct error text = {0};
-            (void)error_set(&text, WARNING_LINK, replica_name(replica, seat),
+            (void)error_set(&text, WARNING_LINK, replica_name(replica, member),
                             replica_name(replica, other));
             if ((ends & own) == 0 || (ends & stated) == 0) {
                 json_put_text(json, NULL, text.text);
@@ -373,11 +377,11 @@ void overview_write_findings(const struct overview *overview, struct json *json)
     if (overview_explain_clocks(overview, &clocks)) {
         json_put_text(json, NULL, clocks.text);
     }
-    write_troubles(overview, json);
-    MEMBER_SET_FOREACH(seat,
+    write_problems(overview, json);
+    MEMBER_SET_FOREACH(member,
                        member_set_of_members(replica) & replica_view(replica)->peers)
     {
-        write_peer(overview, seat, json);
+        write_peer(overview, member, json);
     }
     json_close_array(json);
 }
@@ -388,14 +392,14 @@ void overview_write_findings(const struct overview *overview, struct json *json)
  * The member to compare a clock with: the most distant one among those that are in sync, if any.
  * A nearer one would understate the gap that the warning is about.
  */
-static uint32_t find_reference(const struct overview *overview, uint32_t seat)
+static uint32_t find_reference(const struct overview *overview, uint32_t member)
 {
     uint32_t in_sync = overview->known & ~overview->out_of_sync;
-    uint32_t farthest = seat;
+    uint32_t farthest = member;
     MEMBER_SET_FOREACH(other, in_sync != 0 ? in_sync : overview->known)
     {
-        if (clock_gap_ms(overview, seat, other) >
-            clock_gap_ms(overview, seat, farthest)) {
+        if (clock_gap_ms(overview, member, other) >
+            clock_gap_ms(overview, member, farthest)) {
             farthest = other;
         }
     }
@@ -406,15 +410,15 @@ static uint32_t find_reference(const struct overview *overview, uint32_t seat)
 bool overview_explain_clocks(const struct overview *overview, struct error *out)
 {
     out->text[0] = '\0';
-    MEMBER_SET_FOREACH(seat, overview->out_of_sync)
+    MEMBER_SET_FOREACH(member, overview->out_of_sync)
     {
-        uint32_t other = find_reference(overview, seat);
+        uint32_t other = find_reference(overview, member);
         bool is_ahead =
-            overview->clock_offset_ms[seat] > overview->clock_offset_ms[other];
+            overview->clock_offset_ms[member] > overview->clock_offset_ms[other];
         error_add(
             out, "%sthe clock of %s is %.1f s %s that of %s",
-            out->text[0] != '\0' ? ", and " : "", replica_name(overview->replica, seat),
-            (double)clock_gap_ms(overview, seat, other) / 1000,
+            out->text[0] != '\0' ? ", and " : "", replica_name(overview->replica, member),
+            (double)clock_gap_ms(overview, member, other) / 1000,
             is_ahead ? "ahead of" : "behind", replica_name(overview->replica, other));
     }
     error_add(out, ". Data and TTLs do not depend on it, but logins, certificates and "
@@ -426,17 +430,17 @@ bool overview_explain_clocks(const struct overview *overview, struct error *out)
 /* ---- /-/members ---- */
 
 void overview_write_member(const struct overview *overview,
-                           uint32_t seat,
+                           uint32_t member,
                            struct json *json)
 {
-    const struct node_report *report = &overview->reports[seat];
-    if (!mask_has(overview->known, seat)) {
+    const struct node_report *report = &overview->reports[member];
+    if (!mask_has(overview->known, member)) {
         json_put_null(json, "report");
         return;
     }
     json_open_object(json, "report");
     json_put_text(json, "release", report->release);
-    json_put_bool(json, "serves", !mask_has(overview->unready, seat));
+    json_put_bool(json, "serves", !mask_has(overview->unready, member));
     json_open_array(json, "warnings");
     struct cs_view rest = view_of_text(report->warnings);
     for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
@@ -449,7 +453,7 @@ void overview_write_member(const struct overview *overview,
         json_put_text(json, NULL, replica_name(overview->replica, other));
     }
     json_close_array(json);
-    json_put_i64(json, "clock_offset_ms", overview->clock_offset_ms[seat]);
+    json_put_i64(json, "clock_offset_ms", overview->clock_offset_ms[member]);
     const struct error problems = warning_kinds_describe(report->warnings, "");
     json_put_text(json, "problems", problems.text[0] != '\0' ? problems.text : NULL);
     json_close_object(json);
@@ -461,14 +465,14 @@ static void write_warning_metric(const struct overview *overview, struct cs_buff
 {
     struct metric metric = metric_of(out, "gauge", "consens_member_warning",
                                      "1 for each kind of warning that a member reports.");
-    MEMBER_SET_FOREACH(seat, overview->warning)
+    MEMBER_SET_FOREACH(member, overview->warning)
     {
-        char text[sizeof overview->reports[seat].warnings];
+        char text[sizeof overview->reports[member].warnings];
         const struct metric_label labels[] = {
-            {"member", replica_name(overview->replica, seat)},
+            {"member", replica_name(overview->replica, member)},
             {"kind", text},
             {0}};
-        struct cs_view rest = view_of_text(overview->reports[seat].warnings);
+        struct cs_view rest = view_of_text(overview->reports[member].warnings);
         for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
             (void)snprintf(text, sizeof text, "%.*s", (int)kind.bytes,
                            (const char *)kind.data);
@@ -484,16 +488,16 @@ static void write_link_metric(const struct overview *overview, struct cs_buffer 
     struct metric metric = metric_of(out, "gauge", "consens_link_failed",
                                      "1 if both members run, but their link fails.");
     uint32_t members = member_set_of_members(replica);
-    MEMBER_SET_FOREACH(seat, members)
+    MEMBER_SET_FOREACH(member, members)
     {
         uint32_t others =
-            mask_has(overview->links_known, seat) ? members : overview->links_known;
-        MEMBER_SET_FOREACH(other, others & UINT32_MAX << (seat + 1))
+            mask_has(overview->links_known, member) ? members : overview->links_known;
+        MEMBER_SET_FOREACH(other, others & UINT32_MAX << (member + 1))
         {
-            const struct metric_label ends[] = {{"member", replica_name(replica, seat)},
+            const struct metric_label ends[] = {{"member", replica_name(replica, member)},
                                                 {"peer", replica_name(replica, other)},
                                                 {0}};
-            metric_add(&metric, ends, mask_has(overview->cuts[seat], other));
+            metric_add(&metric, ends, mask_has(overview->cuts[member], other));
         }
     }
 }
@@ -521,17 +525,18 @@ void overview_write_metrics(const struct overview *overview, struct cs_buffer *o
         out, "gauge", "consens_member_clock_skew_seconds",
         "Distance of the member's clock from the others; 0 while it agrees with most.");
     struct metric_label member[] = {{"member", NULL}, {0}};
-    MEMBER_SET_FOREACH(seat, overview->known)
+    MEMBER_SET_FOREACH(member_index, overview->known)
     {
-        member[0].value = replica_name(overview->replica, seat);
-        metric_add(&serves, member, !mask_has(overview->unready, seat));
+        member[0].value = replica_name(overview->replica, member_index);
+        metric_add(&serves, member, !mask_has(overview->unready, member_index));
     }
-    MEMBER_SET_FOREACH(seat, overview->known)
+    MEMBER_SET_FOREACH(member_index, overview->known)
     {
-        uint32_t other =
-            mask_has(overview->out_of_sync, seat) ? find_reference(overview, seat) : seat;
-        member[0].value = replica_name(overview->replica, seat);
-        metric_add_us(&skew, member, clock_gap_ms(overview, seat, other) * 1000);
+        uint32_t other = mask_has(overview->out_of_sync, member_index)
+                             ? find_reference(overview, member_index)
+                             : member_index;
+        member[0].value = replica_name(overview->replica, member_index);
+        metric_add_us(&skew, member, clock_gap_ms(overview, member_index, other) * 1000);
     }
     write_warning_metric(overview, out);
     write_link_metric(overview, out);
@@ -540,17 +545,17 @@ void overview_write_metrics(const struct overview *overview, struct cs_buffer *o
 
 /* ---- the summary ---- */
 
-/* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
+/* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `members` is empty. */
 static void add_clause(const struct replica *replica,
-                       uint32_t seats,
+                       uint32_t members,
                        const char *of_one,
                        const char *of_several,
                        struct error *out)
 {
-    if (seats != 0) {
+    if (members != 0) {
         error_add(out, "%s", out->text[0] != '\0' ? ", and " : "");
-        advice_add_list(replica, seats, out);
-        error_add(out, " %s", mask_count(seats) == 1 ? of_one : of_several);
+        advice_add_list(replica, members, out);
+        error_add(out, " %s", mask_count(members) == 1 ? of_one : of_several);
     }
 }
 
@@ -561,7 +566,7 @@ static struct error list_faults(const struct overview *overview)
     const struct paxos_view *view = replica_view(replica);
     const struct paxos_core *core = replica_core(replica);
     uint32_t all = member_set_of_members(replica);
-    uint32_t own = 1u << replica_settings_of(replica)->core.seat;
+    uint32_t own = 1u << replica_settings_of(replica)->core.member_index;
     uint32_t heard = all & (view->heard_mask | own);
     // A node that does not vote may not learn whether the others do.
     uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
@@ -579,12 +584,12 @@ static struct error list_faults(const struct overview *overview)
     // Without a quorum or a leader, the peers cannot serve either; that is no cause.
     uint32_t unready = (overview->unready & own) == 0 ? overview->unready : 0;
     uint32_t unfit = ~paxos_fit_members(core);
-    MEMBER_SET_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
+    MEMBER_SET_FOREACH(member, view->voter_mask & ~own & ~stuck & (unfit | unready))
     {
-        const char *state = mask_has(unfit, seat)
-                                ? health_message_of(paxos_trouble_of(core, seat))->state
-                                : obstacle_of(overview, seat);
-        add_clause(replica, 1u << seat, state, state, &faults);
+        const char *state = mask_has(unfit, member)
+                                ? health_message_of(paxos_problem_of(core, member))->state
+                                : obstacle_of(overview, member);
+        add_clause(replica, 1u << member, state, state, &faults);
     }
     return faults;
 }
@@ -636,14 +641,14 @@ static struct error list_links_and_clocks(const struct overview *overview)
 {
     const struct replica *replica = overview->replica;
     struct error text = {0};
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
-        uint32_t count = mask_count(overview->cuts[seat]);
+        uint32_t count = mask_count(overview->cuts[member]);
         if (count > 0) {
             error_add(&text,
                       count == 1 ? "; the link between %s and " : "; the links of %s to ",
-                      replica_name(replica, seat));
-            advice_add_list(replica, overview->cuts[seat], &text);
+                      replica_name(replica, member));
+            advice_add_list(replica, overview->cuts[member], &text);
             error_add(&text, count == 1 ? " fails" : " fail");
         }
     }
@@ -662,15 +667,15 @@ static struct error list_doubts(const struct overview *overview)
     const struct replica *replica = overview->replica;
     uint32_t peers = replica_view(replica)->peers;
     uint32_t others = peers & ~overview->unready;
-    uint32_t troubled = 0;
-    MEMBER_SET_FOREACH(seat, others & overview->warning)
+    uint32_t with_problems = 0;
+    MEMBER_SET_FOREACH(member, others & overview->warning)
     {
-        const struct error problems = describe_problems(overview, seat);
-        troubled |= (uint32_t)(problems.text[0] != '\0') << seat;
+        const struct error problems = describe_problems(overview, member);
+        with_problems |= (uint32_t)(problems.text[0] != '\0') << member;
     }
     struct error text = {0};
     add_clause(replica, peers & overview->unready, "cannot serve", "cannot serve", &text);
-    add_clause(replica, troubled, "has a warning", "have warnings", &text);
+    add_clause(replica, with_problems, "has a warning", "have warnings", &text);
     add_clause(replica, others & overview->unknown, "is in an unknown state",
                "are in an unknown state", &text);
     return text;
@@ -681,13 +686,13 @@ const char *overview_summarize(const struct overview *overview,
                                struct error *out)
 {
     const struct replica *replica = overview->replica;
-    uint32_t seat = replica_settings_of(replica)->core.seat;
+    uint32_t member = replica_settings_of(replica)->core.member_index;
     const char *own = replica_own_name(replica);
     const struct error faults = list_faults(overview);
     const struct error remarks = list_links_and_clocks(overview);
     bool has_faults = faults.text[0] != '\0';
-    if (mask_has(overview->unready, seat)) {
-        (void)error_set(out, "%s %s%s%s%s.", own, obstacle_of(overview, seat),
+    if (mask_has(overview->unready, member)) {
+        (void)error_set(out, "%s %s%s%s%s.", own, obstacle_of(overview, member),
                         has_faults ? ": " : "", faults.text, remarks.text);
         return "down";
     }

@@ -13,7 +13,7 @@
 
 enum { OVERVIEW_CLOCK_MS = 1000 }; // clocks that differ by more are out of sync
 
-struct overview { // the masks and arrays go by seat, and include this node
+struct overview { // the masks and arrays go by member index, and include this node
     const struct replica *replica;
     uint32_t known;   // the members whose report the caller sees
     uint32_t unknown; // the other members that are heard
@@ -29,7 +29,7 @@ struct overview { // the masks and arrays go by seat, and include this node
     uint64_t backups_count;                        // of this process
     struct node_report reports[PAXOS_MEMBERS_MAX]; // zero unless known
     int64_t clock_offset_ms[PAXOS_MEMBERS_MAX];    // ahead of this node's clock
-    uint32_t cuts[PAXOS_MEMBERS_MAX]; // lasting failures of links to higher seats
+    uint32_t cuts[PAXOS_MEMBERS_MAX]; // lasting failures of links to higher indexes
 };
 
 /* `warnings` is this node's list, from warnings_collect(). */
@@ -47,10 +47,10 @@ void overview_write_findings(const struct overview *overview, struct json *json)
 
 /* The fields of one member in /-/members. */
 void overview_write_member(const struct overview *overview,
-                           uint32_t seat,
+                           uint32_t member,
                            struct json *json);
 void overview_write_metrics(const struct overview *overview, struct cs_buffer *out);
-/* That part of them which etcd's /metrics has too: a swapped node may have no other port. */
+/* That part of them which etcd's /metrics has too: a migrated node may have no other port. */
 void overview_write_backup_metrics(const struct overview *overview,
                                    struct cs_buffer *out);
 /* Sets `out` to a message on all clocks that are out of sync. False: there are none. */

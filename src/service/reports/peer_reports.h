@@ -62,7 +62,7 @@ uint32_t peer_reports_find_current(const struct peer_reports *reports);
 /* The mask of the peers whose handshake or report shows a release before RELEASE_OLDEST_PEER. */
 uint32_t peer_reports_find_too_old(const struct peer_reports *reports);
 
-struct link_map {     // masks of seats
+struct link_map {     // masks of members
     uint32_t known;   // the members that have said which of their links work
     uint32_t running; // those, and the members that they reach
     uint32_t cuts[PAXOS_MEMBERS_MAX]; // the failed links between running members
@@ -72,6 +72,6 @@ struct link_map {     // masks of seats
 struct link_map peer_reports_map_links(const struct peer_reports *reports,
                                        uint32_t hidden);
 /* The mask of the running members to which that member's link has failed for some seconds. */
-uint32_t peer_reports_find_cut(const struct peer_reports *reports, uint32_t seat);
+uint32_t peer_reports_find_cut(const struct peer_reports *reports, uint32_t member);
 
 #endif

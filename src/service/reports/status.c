@@ -22,8 +22,8 @@ static const char *const DURABILITY_WORDS[] = {"sync", "interval", "none"};
 
 static const char *role_word(const struct replica *replica)
 {
-    bool is_guest = paxos_config_of(replica_core(replica))->is_guest != 0;
-    return is_guest ? "guest" : paxos_role_name(replica_view(replica)->role);
+    bool is_joining = paxos_config_of(replica_core(replica))->is_joining != 0;
+    return is_joining ? "guest" : paxos_role_name(replica_view(replica)->role);
 }
 
 static void write_cluster_id(const struct replica *replica, struct json *json)
@@ -45,7 +45,7 @@ static void write_identity(const struct status_facts *facts, struct json *json)
     json_put_text(json, "name",
                   settings->cluster_name != NULL ? settings->cluster_name : "");
     json_put_text(json, "node", replica_own_name(replica));
-    json_put_u64(json, "seat", replica_settings_of(replica)->core.seat);
+    json_put_u64(json, "seat", replica_settings_of(replica)->core.member_index);
     json_put_text(json, "role", role_word(replica));
     json_put_text(json, "leader", replica_leader_name(replica));
     write_cluster_id(replica, json);
@@ -122,24 +122,24 @@ static void write_disk(const struct status_facts *facts, struct json *json)
     json_close_object(json);
 }
 
-static bool is_heard(const struct replica *replica, uint32_t seat)
+static bool is_heard(const struct replica *replica, uint32_t member)
 {
-    return seat == replica_settings_of(replica)->core.seat ||
-           (replica_view(replica)->heard_mask & (1u << seat)) != 0;
+    return member == replica_settings_of(replica)->core.member_index ||
+           (replica_view(replica)->heard_mask & (1u << member)) != 0;
 }
 
 static void write_members(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
-    uint32_t own = replica_settings_of(replica)->core.seat;
+    uint32_t own = replica_settings_of(replica)->core.member_index;
     json_put_text(json, "membership", member_kind_word(replica, own));
     json_put_u64(json, "generation", generation_of(replica));
     json_open_array(json, "members");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
         json_open_object(json, NULL);
-        json_put_text(json, "name", replica_name(replica, seat));
-        json_put_bool(json, "heard", is_heard(replica, seat));
+        json_put_text(json, "name", replica_name(replica, member));
+        json_put_bool(json, "heard", is_heard(replica, member));
         json_close_object(json);
     }
     json_close_array(json);
@@ -188,25 +188,25 @@ static enum cs_status respond_status(const struct status_facts *facts,
 
 /* NULL if the member is reachable but has not reported its state yet. */
 static const char *member_role(const struct replica *replica,
-                               uint32_t seat,
+                               uint32_t member_index,
                                const struct paxos_member *member)
 {
-    if (seat == replica_settings_of(replica)->core.seat) {
+    if (member_index == replica_settings_of(replica)->core.member_index) {
         return replica_view(replica)->lost_first != 0 ? "abstaining" : role_word(replica);
     }
-    if (!is_heard(replica, seat)) {
+    if (!is_heard(replica, member_index)) {
         return "unheard";
     }
-    if (member->is_guest) {
+    if (member->is_joining) {
         return "guest";
     }
-    if (seat == replica_view(replica)->leader_seat) {
+    if (member_index == replica_view(replica)->leader_index) {
         return "leader";
     }
     if (!member->is_known) {
         return NULL;
     }
-    return member->abstains ? "abstaining" : member->is_gated ? "gated" : "follower";
+    return member->abstains ? "abstaining" : member->is_recovering ? "gated" : "follower";
 }
 
 static void write_address(struct json *json, const char *field, const char *address)
@@ -215,20 +215,21 @@ static void write_address(struct json *json, const char *field, const char *addr
 }
 
 static void
-write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
+write_member(const struct status_facts *facts, uint32_t member_index, struct json *json)
 {
     const struct replica *replica = facts->replica;
-    const struct card *card = replica_card(replica, seat);
-    const char *dialed = replica_book(replica)->dialed[seat];
-    const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-    bool is_silent = !is_heard(replica, seat);
-    bool is_known = member.is_known && !member.is_guest;
+    const struct member_info *info = replica_member_info(replica, member_index);
+    const char *dialed = replica_address_book(replica)->dialed[member_index];
+    const struct paxos_member member =
+        paxos_member_of(replica_core(replica), member_index);
+    bool is_silent = !is_heard(replica, member_index);
+    bool is_known = member.is_known && !member.is_joining;
     uint64_t now_ms = replica_now_ms(replica);
     json_open_object(json, NULL);
-    json_put_text(json, "name", replica_name(replica, seat));
-    json_put_u64(json, "seat", seat);
-    json_put_text(json, "role", member_role(replica, seat, &member));
-    write_address(json, "address", dialed[0] != '\0' ? dialed : card->peer);
+    json_put_text(json, "name", replica_name(replica, member_index));
+    json_put_u64(json, "seat", member_index);
+    json_put_text(json, "role", member_role(replica, member_index, &member));
+    write_address(json, "address", dialed[0] != '\0' ? dialed : info->peer);
     json_put_u64_or_null(json, "durable", is_known, member.durable);
     json_put_u64_or_null(json, "decided", is_known, member.decided);
     json_put_u64_or_null(json, "behind", is_known && !is_silent && member.has_behind,
@@ -239,15 +240,15 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
                          member.round_trip_ms);
     json_put_u64_or_null(json, "level", is_known, member.level);
     json_put_text(json, "version",
-                  mask_has(facts->overview->known, seat)
-                      ? facts->overview->reports[seat].release
+                  mask_has(facts->overview->known, member_index)
+                      ? facts->overview->reports[member_index].release
                       : NULL);
-    write_address(json, "url", card->http);
-    write_address(json, "client", card->client);
-    write_address(json, "client_secure", card->secure);
-    write_address(json, "peer", replica_peer_address(replica, seat));
-    json_put_text(json, "membership", member_kind_word(replica, seat));
-    overview_write_member(facts->overview, seat, json);
+    write_address(json, "url", info->http);
+    write_address(json, "client", info->client);
+    write_address(json, "client_secure", info->secure);
+    write_address(json, "peer", replica_peer_address(replica, member_index));
+    json_put_text(json, "membership", member_kind_word(replica, member_index));
+    overview_write_member(facts->overview, member_index, json);
     json_close_object(json);
 }
 
@@ -260,9 +261,9 @@ static enum cs_status respond_members(const struct status_facts *facts,
     json_put_text(&json, "node", replica_own_name(replica));
     json_put_text(&json, "leader", replica_leader_name(replica));
     json_open_array(&json, "members");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
-        write_member(facts, seat, &json);
+        write_member(facts, member, &json);
     }
     json_close_array(&json);
     write_cluster_id(replica, &json);
@@ -363,11 +364,11 @@ static void write_memberships(const struct replica *replica, struct cs_buffer *o
 {
     struct metric info = metric_of(out, "gauge", "consens_member_info",
                                    "1 for each member: a voter, a learner or a replica.");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
         const struct metric_label labels[] = {
-            {"member", replica_name(replica, seat)},
-            {"membership", member_kind_word(replica, seat)},
+            {"member", replica_name(replica, member)},
+            {"membership", member_kind_word(replica, member)},
             {0},
         };
         metric_add(&info, labels, 1);
@@ -380,10 +381,10 @@ static void write_peers(const struct replica *replica, struct cs_buffer *out)
 {
     struct metric heard = metric_of(out, "gauge", "consens_peer_heard",
                                     "1 if this node is in contact with the peer.");
-    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
+    MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
-        const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
-        metric_add(&heard, peer, is_heard(replica, seat));
+        const struct metric_label peer[] = {{"peer", replica_name(replica, member)}, {0}};
+        metric_add(&heard, peer, is_heard(replica, member));
     }
 }
 
@@ -392,11 +393,13 @@ static void write_peers_lag(const struct replica *replica, struct cs_buffer *out
     struct metric lag =
         metric_of(out, "gauge", "consens_peer_lag_slots",
                   "Number of committed slots that the peer lacks, as last reported.");
-    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
+    MEMBER_SET_FOREACH(member_index, member_set_of_peers(replica))
     {
-        const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
-        const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-        if (member.is_known && !member.is_guest && member.has_behind) {
+        const struct metric_label peer[] = {{"peer", replica_name(replica, member_index)},
+                                            {0}};
+        const struct paxos_member member =
+            paxos_member_of(replica_core(replica), member_index);
+        if (member.is_known && !member.is_joining && member.has_behind) {
             metric_add(&lag, peer, member.behind);
         }
     }

@@ -13,7 +13,7 @@ void history_misses_sample(struct history_misses *misses, const struct replica *
     uint64_t now_ms = replica_now_ms(replica);
     // A restored node skips revisions when it enters its cluster, which is before it has a leader.
     if (now_ms >= misses->next_sample_ms &&
-        replica_view(replica)->leader_seat != NO_SEAT) {
+        replica_view(replica)->leader_index != NO_MEMBER) {
         misses->samples[misses->sample_count++ % HISTORY_MISSES_SAMPLES] =
             (struct revision_sample){now_ms, kv_revision(replica_state(replica))};
         misses->next_sample_ms = now_ms + LIMIT_HISTORY_MS / HISTORY_MISSES_SAMPLES;

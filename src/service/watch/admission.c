@@ -24,7 +24,7 @@ enum {
 static bool is_up_to_date(const struct watch_admission *admission)
 {
     return unavailability_find(admission->replica,
-                               UNAVAILABILITY_OLD_STATE | OBSTACLE_GATED |
+                               UNAVAILABILITY_OLD_STATE | OBSTACLE_RECOVERING |
                                    OBSTACLE_QUORUM_SILENT | OBSTACLE_CUT_OFF |
                                    OBSTACLE_STALE) == 0;
 }

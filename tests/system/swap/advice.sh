@@ -51,7 +51,7 @@ both_served() {
     run_as consens 0 && run_as consens 1
     tells 'two members were undone, and are swapped again' 0 'no response from m2:'
     run_as consens 2 --force-new-cluster
-    tells '... and the third names both sides' 2 'has served, and has revision 3; m0 has revision 3.*Either side.*undo the swap here'
+    tells '... and the third names both sides' 2 'has served, and has revision 3; m0 has revision 3.*Either side.*undo the migration here'
     tells '... as they do' 0 'Either side may be newer.*follow their logs'
     until_true 4 says 2 event=recovery_begins # it would after 3 s
     is '... and the flag waits' 1 $?
@@ -156,7 +156,7 @@ files() {
     mv d0/member/member elsewhere && all_as consens
     has '... and the data of consens stays' 0 newer
     stop && rm -r d0/member/consens
-    like 'the data of consens is gone' '^65 .*is gone.*undo the swap' "$(refusal consens 0)"
+    like 'the data of consens is gone' '^65 .*is gone.*undo the migration' "$(refusal consens 0)"
     manual 0 'cd member' 2>/dev/null
     all_as consens
     has "... and etcd's is left" 0 1

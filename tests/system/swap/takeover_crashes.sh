@@ -93,7 +93,7 @@ for part in ${PARTS:-crash renames full broken three lagging left}; do
         run_as consens 0 && until_true 30 says 0 'event=(started|recovered)' && until_true 30 test -f d0/member/snap
         run_as etcd 1 && run_as etcd 2 && until_true 30 ctl 1 put a 2 >/dev/null && stop 1 2
         run_as consens 1 && run_as consens 2
-        until_true 30 says 0 'undo its swap' && until_true 30 says 1 'follow their logs first'
+        until_true 30 says 0 'undo its migration' && until_true 30 says 1 'follow their logs first'
         is 'both sides name the remedy for a member that was left behind' 0 $?
         stop && (cd d0 && "$consens" recover later.snap --data-dir . &>/dev/null && eval "$(grep '^cd member' "$here/../../config/docs/move-from-etcd.md")")
         check '... which keeps the later write' 2

@@ -61,11 +61,11 @@ static inline struct paxos_message changed_roster(struct paxos_rig *rig,
                                                   uint32_t round,
                                                   struct paxos_config config)
 {
-    struct paxos_message message = paxos_rig_message(PAXOS_ROSTER, from, rig);
+    struct paxos_message message = paxos_rig_message(PAXOS_CONFIG, from, rig);
     message.from_incarnation = config.incarnation[from];
     message.ballot = paxos_rig_ballot(round, 1);
-    message.roster.config = config;
-    message.roster.name = config.name[from];
+    message.config_message.config = config;
+    message.config_message.name = config.name[from];
     return message;
 }
 

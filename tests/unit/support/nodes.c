@@ -67,7 +67,7 @@ static void route(void *context, uint32_t seat, const char *name, const char *ad
 static void store_book(void *context, const struct address_book *book)
 {
     struct nodes_node *node = context;
-    assert_int_equal(book->own_seat, node->seat);
+    assert_int_equal(book->own_index, node->seat);
     node->books_stored++;
 }
 
@@ -292,7 +292,7 @@ static struct paxos_settings
 core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
 {
     struct paxos_settings settings = {
-        .seat = seat,
+        .member_index = seat,
         .member_count = nodes->count,
         .incarnation = {.high = nodes->incarnation,
                         .low = (nodes->joins ? nodes->incarnation * 64 : 0) + seat + 1},
@@ -352,7 +352,7 @@ void nodes_start(struct nodes *nodes,
         .send_peer = send_peer,
         .reply_peer = reply_peer,
         .route = route,
-        .store_book = store_book,
+        .store_address_book = store_book,
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = node->keeper == NULL ? NULL : order_snapshot,
@@ -365,7 +365,7 @@ void nodes_start(struct nodes *nodes,
     }
     struct replica_settings settings = {
         .core = core_settings(nodes, seat, boot),
-        .book = &book,
+        .address_book = &book,
         .requests_waiting_max = nodes->requests_waiting_max,
         .request_bytes_waiting_max = 1024 * 1024,
         .batch_commands_max = nodes->batch_commands_max,

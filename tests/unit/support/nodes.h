@@ -67,7 +67,7 @@ struct nodes_node {
     cs_slot read_last;
     struct wal_fault lost; // slots that the disk has lost; first = 0: none
     uint32_t notes;        // NOTE records written
-    char routes[PAXOS_MEMBERS_MAX][CARD_ADDRESS_BYTES]; // "": none
+    char routes[PAXOS_MEMBERS_MAX][MEMBER_ADDRESS_BYTES]; // "": none
     uint32_t books_stored;
     struct nodes_entry log[NODES_SLOTS_MAX]; // by slot
 };

@@ -55,7 +55,7 @@ struct paxos_digest paxos_rig_chain(cs_slot slot, uint64_t first)
 void paxos_rig_init(struct paxos_rig *rig, uint32_t seat, uint32_t member_count)
 {
     *rig = (struct paxos_rig){.now_ms = START_MS, .block = 10};
-    rig->settings = (struct paxos_settings){.seat = seat,
+    rig->settings = (struct paxos_settings){.member_index = seat,
                                             .member_count = member_count,
                                             .incarnation = paxos_rig_incarnation(seat),
                                             .fresh_cluster_id = {.high = 99, .low = 1},
@@ -104,7 +104,7 @@ void paxos_rig_start(struct paxos_rig *rig)
 void paxos_rig_open_gate(struct paxos_rig *rig)
 {
     for (uint32_t seat = 0; seat < rig->settings.member_count; seat++) {
-        if (seat == rig->settings.seat) {
+        if (seat == rig->settings.member_index) {
             continue;
         }
         struct paxos_message message = paxos_rig_hello_reply(rig, seat);
@@ -162,7 +162,7 @@ paxos_rig_message(uint32_t type, uint32_t from, struct paxos_rig *rig)
 {
     struct paxos_message message = {.type = type,
                                     .from = from,
-                                    .to = rig->settings.seat,
+                                    .to = rig->settings.member_index,
                                     .epoch = rig->recovered.config.epoch,
                                     .cluster_id = rig->recovered.config.cluster_id,
                                     .from_incarnation = paxos_rig_incarnation(from),
@@ -221,7 +221,7 @@ struct paxos_message paxos_rig_hello_reply(struct paxos_rig *rig, uint32_t autho
     struct paxos_message message = paxos_rig_message(PAXOS_HELLO_REPLY, author, rig);
     struct paxos_hello_reply *reply = &message.hello_reply;
     reply->author = author;
-    reply->about = rig->settings.seat;
+    reply->about = rig->settings.member_index;
     reply->author_incarnation = paxos_rig_incarnation(author);
     reply->author_cluster_id = rig->recovered.config.cluster_id;
     reply->about_boot = rig->settings.boot;
@@ -407,7 +407,7 @@ void paxos_rig_take_over(struct paxos_rig *rig)
                 paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, rig);
             reply.heartbeat_reply.round = number;
             reply.heartbeat_reply.my_ballot = paxos_rig_ballot(0, seat);
-            if (seat != rig->settings.seat) {
+            if (seat != rig->settings.member_index) {
                 paxos_rig_receive(rig, &reply);
             }
         }

@@ -72,7 +72,7 @@ static void draw_hello_reply(uint64_t *seed, struct paxos_hello_reply *reply)
     reply->seen.boot = draw_any_width(seed);
     reply->seen.block = draw_any_width(seed);
     reply->seen.promised = draw_ballot(seed);
-    reply->twin_nonce = draw_any_width(seed);
+    reply->clone_nonce = draw_any_width(seed);
 }
 
 static void draw_config(uint64_t *seed, struct paxos_config *config)
@@ -112,7 +112,7 @@ static void draw_members(uint64_t *seed, struct paxos_members *members)
 {
     draw_config(seed, &members->config);
     draw_named(seed, &members->config);
-    members->config.is_guest = draw_below(seed, 2);
+    members->config.is_joining = draw_below(seed, 2);
     members->asks = draw_any_width(seed);
     members->answers = draw_any_width(seed);
 }
@@ -134,13 +134,13 @@ static void draw_changes(uint64_t *seed, struct paxos_config *config)
     }
 }
 
-static void draw_roster(uint64_t *seed, struct paxos_roster *roster)
+static void draw_roster(uint64_t *seed, struct paxos_config_message *roster)
 {
     draw_config(seed, &roster->config);
     draw_named(seed, &roster->config);
     draw_changes(seed, &roster->config);
     roster->config.generation *= draw_below(seed, 2);
-    roster->config.is_guest = draw_below(seed, 2);
+    roster->config.is_joining = draw_below(seed, 2);
     roster->name = draw_any_width(seed);
     roster->answering = draw_mask(seed);
     roster->is_settled = draw_below(seed, 2);
@@ -169,7 +169,7 @@ static void draw_heartbeat_reply(uint64_t *seed, struct paxos_heartbeat_reply *r
     reply->decided_chain = draw_digest(seed);
     reply->block = draw_any_width(seed);
     reply->happy = draw_below(seed, 2);
-    reply->gated = draw_below(seed, 2);
+    reply->recovering = draw_below(seed, 2);
     reply->disk_us = draw_u32(seed);
 }
 
@@ -243,8 +243,8 @@ static void draw_member(uint64_t *seed, struct paxos_message *message)
     case PAXOS_MEMBERS:
         draw_members(seed, &message->members);
         return;
-    case PAXOS_ROSTER:
-        draw_roster(seed, &message->roster);
+    case PAXOS_CONFIG:
+        draw_roster(seed, &message->config_message);
         return;
     case PAXOS_CHANGE:
     case PAXOS_CHANGE_REPLY:

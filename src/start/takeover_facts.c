@@ -1,9 +1,9 @@
 /*
- * In a swap, consens replaces etcd on all members, whose logs may end at different entries. This
- * file finds the best log, which has every acknowledged write, and the reasons why the new cluster
- * cannot form yet.
+ * In a takeover, consens replaces etcd on all members, whose logs may end at different entries.
+ * This file finds the best log, which has every acknowledged write, and the reasons why the new
+ * cluster cannot form yet.
  */
-#include "start/swap.h"
+#include "start/takeover_facts.h"
 
 #include "paxos/member.h"
 #include "replica/origin.h"
@@ -19,16 +19,17 @@ static bool is_newer(const struct wire_rank *left, const struct wire_rank *right
 }
 
 /*
- * Among equal logs a fully replayed one wins, and then the lowest seat, so all nodes choose alike.
+ * Among equal logs a fully replayed one wins, and then the lowest member index, so all nodes choose
+ * alike.
  */
 static const struct wire_rank *find_best(const struct wire_rank *all, uint32_t heard)
 {
     const struct wire_rank *best = all + __builtin_ctz(heard);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (mask_has(heard, seat) &&
-            (is_newer(&all[seat], best) ||
-             (!is_newer(best, &all[seat]) && all[seat].is_whole > best->is_whole))) {
-            best = &all[seat];
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (mask_has(heard, member) &&
+            (is_newer(&all[member], best) ||
+             (!is_newer(best, &all[member]) && all[member].is_whole > best->is_whole))) {
+            best = &all[member];
         }
     }
     return best;
@@ -59,12 +60,15 @@ has_conflict(const struct wire_rank *all, uint32_t count, const struct wire_rank
     return false;
 }
 
-/* Sets the facts RANKS_* from the ranks in the mask `heard`, and returns the best log's seat. */
-uint32_t swap_compare(const struct wire_rank *all,
-                      uint32_t count,
-                      uint32_t heard,
-                      uint32_t own,
-                      bool *facts)
+/*
+ * Sets the facts RANKS_* from the ranks in the mask `heard`, and returns the member with the best
+ * log.
+ */
+uint32_t takeover_facts_compare(const struct wire_rank *all,
+                                uint32_t count,
+                                uint32_t heard,
+                                uint32_t own,
+                                bool *facts)
 {
     const struct wire_rank *best = find_best(all, heard);
     facts[RANKS_ALL] = mask_count(heard) == count;
@@ -80,20 +84,23 @@ uint32_t swap_compare(const struct wire_rank *all,
 /*
  * Compares the ranks that have not expired. A node without a rank of its own has none to compare.
  */
-static void
-hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bool *facts)
+static void hear_ranks(struct takeover_facts *takeover,
+                       const struct replica *replica,
+                       uint64_t now_ms,
+                       bool *facts)
 {
     const struct paxos_settings *core = &replica_settings_of(replica)->core;
     const struct takeover_order *order = replica_takeover_order(replica);
     uint32_t heard = 0;
-    for (uint32_t seat = 0; seat < core->member_count; seat++) {
-        heard |= (uint32_t)(now_ms < order->until_ms[seat]) << seat;
+    for (uint32_t member = 0; member < core->member_count; member++) {
+        heard |= (uint32_t)(now_ms < order->until_ms[member]) << member;
     }
-    swap->unranked = replica_view(replica)->members & ~(heard | 1u << core->seat);
+    takeover->unranked =
+        replica_view(replica)->members & ~(heard | 1u << core->member_index);
     facts[FILES_FETCHED] = order->has_fetched;
-    if (mask_has(heard, core->seat)) {
-        swap->best =
-            swap_compare(order->heard, core->member_count, heard, core->seat, facts);
+    if (mask_has(heard, core->member_index)) {
+        takeover->best = takeover_facts_compare(order->heard, core->member_count, heard,
+                                                core->member_index, facts);
     }
 }
 
@@ -101,7 +108,7 @@ hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bo
 
 /* Appends how a peer's imported data differs, so that the operator can find the odd member. */
 static void describe_import(const struct replica *replica,
-                            uint32_t seat,
+                            uint32_t member,
                             struct paxos_id origin,
                             struct error *out)
 {
@@ -109,9 +116,10 @@ static void describe_import(const struct replica *replica,
     uint64_t revision = kv_revision(replica_state(replica));
     uint64_t other = origin_revision_near(origin, revision);
     // A node that has served has no rank of its own to compare with.
-    uint64_t group = ranks[replica_book(replica)->own_seat].group;
-    bool is_apart = group != 0 && ranks[seat].group != 0 && ranks[seat].group != group;
-    error_add(out, "; %s has revision %llu%s", replica_name(replica, seat),
+    uint64_t group = ranks[replica_address_book(replica)->own_index].group;
+    bool is_apart =
+        group != 0 && ranks[member].group != 0 && ranks[member].group != group;
+    error_add(out, "; %s has revision %llu%s", replica_name(replica, member),
               (unsigned long long)other,
               is_apart            ? " with another member list or cluster ID"
               : other == revision ? " with other data"
@@ -122,64 +130,71 @@ static void describe_import(const struct replica *replica,
  * Classifies a peer: silent, forming with this node, waiting with etcd's data, empty, or in a
  * cluster already. Each case needs different advice.
  */
-static void
-hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool *facts)
+static void hear_peer(struct takeover_facts *takeover,
+                      const struct replica *replica,
+                      uint32_t member,
+                      bool *facts)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
-    const struct paxos_id id = sight.cluster_id;
-    if (!sight.is_seen || replica_now_ms(replica) > sight.seen_ms + START_LISTEN_MS) {
-        swap->silent |= 1u << seat;
-    } else if (sight.names_us ||
+    const struct paxos_peer_status status =
+        paxos_peer_status_of(replica_core(replica), member);
+    const struct paxos_id id = status.cluster_id;
+    if (!status.is_seen || replica_now_ms(replica) > status.seen_ms + START_LISTEN_MS) {
+        takeover->silent |= 1u << member;
+    } else if (status.names_us ||
                (config->member_count > 0 &&
-                id_equal(sight.incarnation, config->incarnation[seat]))) {
+                id_equal(status.incarnation, config->incarnation[member]))) {
         return; // the Config is in transit
     } else if (origin_is_takeover(id)) {
-        facts[SWAP_WAITING] = true;
-        facts[SWAP_SPLIT] |= replica_takeover_order(replica)->heard[seat].term > 0;
+        facts[TAKEOVER_WAITING] = true;
+        facts[TAKEOVER_SPLIT] |= replica_takeover_order(replica)->heard[member].term > 0;
         if (config->started != 0 ||
             !id_equal(id, replica_settings_of(replica)->core.origin)) {
-            describe_import(replica, seat, id, &swap->data);
+            describe_import(replica, member, id, &takeover->data);
         }
     } else if (id_is_none(id) || origin_is_one(id)) {
-        facts[SWAP_EMPTY] = true;
-        error_add(&swap->data, "; %s has no data of etcd", replica_name(replica, seat));
+        facts[TAKEOVER_EMPTY] = true;
+        error_add(&takeover->data, "; %s has no data of etcd",
+                  replica_name(replica, member));
     } else {
-        swap->formed |= swap->unranked & 1u << seat; // a node with START sends no rank
+        // a node with START sends no rank
+        takeover->formed |= takeover->unranked & 1u << member;
     }
 }
 
-/* Recomputes the facts SWAP_* and RANKS_*. All are false while the node follows a leader. */
-void swap_hear(struct swap *swap,
-               const struct replica *replica,
-               uint64_t now_ms,
-               bool *facts)
+/* Recomputes the facts TAKEOVER_* and RANKS_*. All are false while the node follows a leader. */
+void takeover_facts_hear(struct takeover_facts *takeover,
+                         const struct replica *replica,
+                         uint64_t now_ms,
+                         bool *facts)
 {
     const struct paxos_settings *core = &replica_settings_of(replica)->core;
-    memset(facts + SWAP_IMPORTED, 0, (WAS_RUN - SWAP_IMPORTED) * sizeof *facts);
-    if (facts[SEAT_FOLLOWS]) {
+    memset(facts + TAKEOVER_IMPORTED, 0, (WAS_RUN - TAKEOVER_IMPORTED) * sizeof *facts);
+    if (facts[SELF_FOLLOWS]) {
         return;
     }
     bool has_followed = replica_view(replica)->accepted.round != 0;
     uint64_t revision = kv_revision(replica_state(replica));
-    hear_ranks(swap, replica, now_ms, facts);
-    swap->silent = swap->formed = 0;
-    facts[SWAP_IMPORTED] = origin_is_takeover(core->origin) && !has_followed;
-    facts[SWAP_EMPTY] = !facts[SWAP_IMPORTED];
-    if (facts[SWAP_IMPORTED] || has_followed) {
-        (void)error_set(&swap->data, "and has revision %llu",
+    hear_ranks(takeover, replica, now_ms, facts);
+    takeover->silent = takeover->formed = 0;
+    facts[TAKEOVER_IMPORTED] = origin_is_takeover(core->origin) && !has_followed;
+    facts[TAKEOVER_EMPTY] = !facts[TAKEOVER_IMPORTED];
+    if (facts[TAKEOVER_IMPORTED] || has_followed) {
+        (void)error_set(&takeover->data, "and has revision %llu",
                         (unsigned long long)revision);
     } else {
-        (void)error_set(&swap->data, "but has no data of etcd");
+        (void)error_set(&takeover->data, "but has no data of etcd");
     }
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (mask_has(replica_view(replica)->members, seat) && seat != core->seat) {
-            hear_peer(swap, replica, seat, facts);
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (mask_has(replica_view(replica)->members, member) &&
+            member != core->member_index) {
+            hear_peer(takeover, replica, member, facts);
         }
     }
-    facts[SWAP_SPLIT] &= has_followed;
-    facts[SWAP_SILENT] = swap->silent != 0;
+    facts[TAKEOVER_SPLIT] &= has_followed;
+    facts[TAKEOVER_SILENT] = takeover->silent != 0;
     // A cluster with other members, as force-new-cluster makes it, replies only with its Config.
     // If it also calls, each call hides its last reply.
-    facts[SWAP_FORMED] = swap->formed != 0 || facts[PEERS_OTHER] || facts[PEERS_CALL];
+    facts[TAKEOVER_FORMED] =
+        takeover->formed != 0 || facts[PEERS_OTHER] || facts[PEERS_CALL];
 }

@@ -14,14 +14,14 @@ static struct paxos_watermark own_watermark(const struct paxos_core *core)
     return own;
 }
 
-void gate_send_hello(struct paxos_core *core, uint32_t seat)
+void startup_check_send_hello(struct paxos_core *core, uint32_t member)
 {
-    struct paxos_hello *hello = &core_send_now(core, PAXOS_HELLO, seat)->hello;
+    struct paxos_hello *hello = &core_send_now(core, PAXOS_HELLO, member)->hello;
     struct paxos_watermark own = own_watermark(core);
-    hello->author = core->settings.seat;
+    hello->author = core->settings.member_index;
     hello->incarnation = core->settings.incarnation;
     // An empty learner knows the cluster id from the members that it hears.
-    if (core->config_is_durable || core->config.is_guest != 0) {
+    if (core->config_is_durable || core->config.is_joining != 0) {
         hello->cluster_id = paxos_latest_of(core)->cluster_id;
     }
     hello->boot = own.boot;
@@ -30,7 +30,7 @@ void gate_send_hello(struct paxos_core *core, uint32_t seat)
     hello->promised = own.promised;
 }
 
-void gate_tick(struct paxos_core *core)
+void startup_check_tick(struct paxos_core *core)
 {
     bool is_open = core->role >= PAXOS_FOLLOWER;
     core->next_hello_ms =
@@ -40,11 +40,11 @@ void gate_tick(struct paxos_core *core)
     }
     bool is_unnamed = members_is_unnamed(core);
     uint32_t peers = known_members_peers(core);
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (mask_has(peers, seat) && is_unnamed) {
-            members_ask(core, seat);
-        } else if (mask_has(peers, seat)) {
-            rivals_greet(core, seat);
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (mask_has(peers, member) && is_unnamed) {
+            members_ask(core, member);
+        } else if (mask_has(peers, member)) {
+            unconfirmed_greet(core, member);
         }
     }
     forming_tick(core);
@@ -64,14 +64,16 @@ static void raise_watermark(struct paxos_watermark *seen, struct paxos_watermark
         ballot_less(seen->promised, shown.promised) ? shown.promised : seen->promised;
 }
 
-void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark shown)
+void startup_check_note(struct paxos_core *core,
+                        uint32_t member,
+                        struct paxos_watermark shown)
 {
-    struct paxos_watermark *seen = &core->peers[seat].seen;
+    struct paxos_watermark *seen = &core->peers[member].seen;
     raise_watermark(seen, shown);
     // The disk keeps watermarks by index, for the members of the Config beside them.
-    if (id_equal(known_members_at(core, seat)->incarnation[seat],
-                 core->config.incarnation[seat])) {
-        core->watermarks[seat] = *seen;
+    if (id_equal(known_members_at(core, member)->incarnation[member],
+                 core->config.incarnation[member])) {
+        core->watermarks[member] = *seen;
     }
 }
 
@@ -95,7 +97,7 @@ static void note_nonce(struct paxos_core *core, const struct paxos_hello *hello)
     }
     bool is_new_directory = !id_equal(hello->incarnation, peer->nonce_incarnation);
     bool is_gone = hello->boot == peer->nonce_boot &&
-                   core->now_ms - peer->nonce_heard_ms > TWIN_ALIVE_MS;
+                   core->now_ms - peer->nonce_heard_ms > CLONE_ALIVE_MS;
     if (is_new_directory || is_gone || hello->boot > peer->nonce_boot) {
         peer->nonce_incarnation = hello->incarnation;
         peer->nonce_boot = hello->boot;
@@ -107,8 +109,8 @@ static void note_nonce(struct paxos_core *core, const struct paxos_hello *hello)
 }
 
 /* The nonce of a live process that was heard first with the author's boot number, or 0. */
-static uint64_t living_twin(const struct paxos_core *core,
-                            const struct paxos_hello *hello)
+static uint64_t living_clone(const struct paxos_core *core,
+                             const struct paxos_hello *hello)
 {
     const struct peer *peer = &core->peers[hello->author];
     bool is_same_directory = id_equal(hello->incarnation, peer->nonce_incarnation);
@@ -116,27 +118,28 @@ static uint64_t living_twin(const struct paxos_core *core,
         hello->nonce == peer->nonce) {
         return 0;
     }
-    return core->now_ms - peer->nonce_heard_ms <= TWIN_ALIVE_MS ? peer->nonce : 0;
+    return core->now_ms - peer->nonce_heard_ms <= CLONE_ALIVE_MS ? peer->nonce : 0;
 }
 
-struct paxos_hello_reply *
-gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t to)
+struct paxos_hello_reply *startup_check_answer(struct paxos_core *core,
+                                               const struct paxos_hello *hello,
+                                               uint32_t to)
 {
     const struct peer *peer = &core->peers[hello->author];
     struct paxos_hello_reply *reply =
         &core_send_now(core, PAXOS_HELLO_REPLY, to)->hello_reply;
-    reply->author = core->settings.seat;
+    reply->author = core->settings.member_index;
     reply->about = hello->author;
     reply->author_incarnation = core->settings.incarnation;
     reply->about_boot = hello->boot;
     reply->about_nonce = hello->nonce;
     reply->author_cluster_id = forming_shown_id(core);
     // A learner may remember too little of the author, so it vouches for no node (M1).
-    if (core->config_is_durable && core->config.is_guest == 0) {
+    if (core->config_is_durable && core->config.is_joining == 0) {
         reply->known_incarnation =
             known_members_at(core, hello->author)->incarnation[hello->author];
     }
-    if (is_member(core, hello) && core->config.is_guest == 0) {
+    if (is_member(core, hello) && core->config.is_joining == 0) {
         reply->seen = peer->seen;
     }
     return reply;
@@ -150,8 +153,9 @@ gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t t
 static bool is_routine(const struct paxos_core *core, const struct paxos_message *message)
 {
     uint32_t hearing = 1u << message->from;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        hearing |= (uint32_t)mask_has(core->peers[seat].answering, message->from) << seat;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        hearing |= (uint32_t)mask_has(core->peers[member].answering, message->from)
+                   << member;
     }
     return core->election.is_quiet && hearing == known_members_peers(core) &&
            core->peers[message->from].relayed_nonce == message->hello.nonce &&
@@ -169,9 +173,9 @@ static void relay_hello(struct paxos_core *core, const struct paxos_message *mes
     }
     peer->relayed_nonce = message->hello.nonce;
     peer->relayed_ms = core->now_ms;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (mask_has(known_members_peers(core), seat) && seat != message->from) {
-            struct paxos_message *relayed = core_send_now(core, PAXOS_HELLO, seat);
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (mask_has(known_members_peers(core), member) && member != message->from) {
+            struct paxos_message *relayed = core_send_now(core, PAXOS_HELLO, member);
             relayed->hello = message->hello;
             relayed->hello.relayed = 1;
         }
@@ -182,7 +186,8 @@ static bool hello_is_sound(const struct paxos_core *core,
                            const struct paxos_message *message)
 {
     const struct paxos_hello *hello = &message->hello;
-    if (hello->author >= core->seat_count || hello->author == core->settings.seat) {
+    if (hello->author >= core->index_count ||
+        hello->author == core->settings.member_index) {
         return false;
     }
     return hello->relayed != 0 ? hello->author != message->from
@@ -193,8 +198,8 @@ static bool hello_is_sound(const struct paxos_core *core,
  * A contact relays a Hello only if its author has responded at the member's address. That counts
  * unless this node hears another process directly (G5).
  */
-static bool confirms_rival(const struct paxos_core *core,
-                           const struct paxos_message *message)
+static bool confirms_unconfirmed(const struct paxos_core *core,
+                                 const struct paxos_message *message)
 {
     const struct peer *peer = &core->peers[message->hello.author];
     uint32_t relay = message->from;
@@ -203,21 +208,22 @@ static bool confirms_rival(const struct paxos_core *core,
            message->hello.boot > peer->seen.boot && core->now_ms >= peer->direct_until_ms;
 }
 
-void gate_receive_hello(struct paxos_core *core, const struct paxos_message *message)
+void startup_check_receive_hello(struct paxos_core *core,
+                                 const struct paxos_message *message)
 {
     const struct paxos_hello *hello = &message->hello;
     if (!hello_is_sound(core, message)) {
         return;
     }
-    struct paxos_hello_reply *reply = gate_answer(core, hello, message->from);
-    if (rivals_is_one(core, hello->author, hello->incarnation, hello->boot) &&
-        !confirms_rival(core, message)) {
+    struct paxos_hello_reply *reply = startup_check_answer(core, hello, message->from);
+    if (unconfirmed_is_sender(core, hello->author, hello->incarnation, hello->boot) &&
+        !confirms_unconfirmed(core, message)) {
         return;
     }
     note_nonce(core, hello);
-    reply->twin_nonce = living_twin(core, hello);
-    if (reply->twin_nonce != 0) {
-        rivals_note_clone(core, hello->author);
+    reply->clone_nonce = living_clone(core, hello);
+    if (reply->clone_nonce != 0) {
+        unconfirmed_note_clone(core, hello->author);
         return;
     }
     struct paxos_watermark shown = {.boot = hello->boot,
@@ -226,7 +232,7 @@ void gate_receive_hello(struct paxos_core *core, const struct paxos_message *mes
     if (!is_member(core, hello)) {
         return;
     }
-    gate_note(core, hello->author, shown);
+    startup_check_note(core, hello->author, shown);
     core->peers[hello->author].heard_ms = core->now_ms;
     if (hello->relayed == 0 && id_equal(hello->cluster_id, core->config.cluster_id) &&
         !is_routine(core, message)) {
@@ -264,17 +270,17 @@ static bool remembers_more(const struct paxos_core *core,
            ballot_less(own.promised, seen->promised) || !is_own_past(core, seen);
 }
 
-bool gate_is_needed(const struct paxos_core *core)
+bool startup_check_is_needed(const struct paxos_core *core)
 {
-    return core->config.is_guest != 0 ||
-           known_members_voters(core) != 1u << core->settings.seat;
+    return core->config.is_joining != 0 ||
+           known_members_voters(core) != 1u << core->settings.member_index;
 }
 
-bool gate_is_vouched(const struct paxos_core *core)
+bool startup_check_is_vouched(const struct paxos_core *core)
 {
-    uint32_t vouchers = 1u << core->settings.seat;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        vouchers |= (uint32_t)core->peers[seat].vouched << seat;
+    uint32_t vouchers = 1u << core->settings.member_index;
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        vouchers |= (uint32_t)core->peers[member].vouched << member;
     }
     return quorum_promises(core, known_members_voters(core), vouchers);
 }
@@ -287,17 +293,19 @@ static void count_voucher(struct paxos_core *core, const struct paxos_hello_repl
         return;
     }
     core->peers[author].vouched = true;
-    if (core->role == PAXOS_GATED && gate_is_vouched(core)) {
+    if (core->role == PAXOS_RECOVERING && startup_check_is_vouched(core)) {
         CHECK(core->is_start_durable); // a node votes only with START on its disk (C8)
         core->role = PAXOS_FOLLOWER;
-        core_trace(core, PAXOS_TRACE_GATE_OPEN, author, core->promised, core->log.length);
+        core_trace(core, PAXOS_TRACE_CHECK_PASSED, author, core->promised,
+                   core->log.length);
     }
 }
 
 static bool is_listed(const struct paxos_core *core)
 {
-    uint32_t seat = core->settings.seat;
-    return config_lists(known_members_at(core, seat), seat, core->settings.incarnation);
+    uint32_t member = core->settings.member_index;
+    return config_lists(known_members_at(core, member), member,
+                        core->settings.incarnation);
 }
 
 /* Handles a reply to Hello while this node has no Config yet (C8). */
@@ -309,14 +317,14 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
             return; // a restored directory never joins an existing cluster (C9)
         }
         // Peers know a member at this index: they fill a learner (M1); any other node halts.
-        core->config.is_guest |= core->settings.joins;
-        if (core->config.is_guest == 0) {
+        core->config.is_joining |= core->settings.joins;
+        if (core->config.is_joining == 0) {
             core_halt(core, PAXOS_HALT_WIPED, reply->author);
         }
         return;
     }
-    if (reply->twin_nonce != 0) {
-        core_halt(core, PAXOS_HALT_TWIN, reply->author);
+    if (reply->clone_nonce != 0) {
+        core_halt(core, PAXOS_HALT_CLONE, reply->author);
         return;
     }
     // The disk was rolled back to before it had a Config (G2). It would wait for one forever.
@@ -337,12 +345,12 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
  * The author hears another process as this member (G6). A node that votes at its old address stays,
  * because the author may be the clone, unless peers cannot tell the two processes apart (G4).
  */
-static void hear_of_twin(struct paxos_core *core, const struct paxos_hello_reply *reply)
+static void hear_of_clone(struct paxos_core *core, const struct paxos_hello_reply *reply)
 {
-    rivals_note_clone(core, core->settings.seat);
+    unconfirmed_note_clone(core, core->settings.member_index);
     if (core->role < PAXOS_FOLLOWER || core->settings.has_moved ||
         reply->seen.boot == core->settings.boot) {
-        core_halt(core, PAXOS_HALT_TWIN, reply->author);
+        core_halt(core, PAXOS_HALT_CLONE, reply->author);
     }
 }
 
@@ -357,9 +365,9 @@ static void note_author(struct paxos_core *core, const struct paxos_message *mes
     if (reply->author == message->from || core->role < PAXOS_FOLLOWER) {
         core->election.heard_now |= 1u << reply->author; // relayed: only at startup
     }
-    core->peers[reply->author].sight = (struct paxos_sight){
+    core->peers[reply->author].status = (struct paxos_peer_status){
         .is_seen = true,
-        .is_guest = id_is_none(reply->known_incarnation),
+        .is_joining = id_is_none(reply->known_incarnation),
         .names_us = id_equal(reply->known_incarnation, core->settings.incarnation),
         .seen_ms = core->now_ms,
         .incarnation = reply->author_incarnation,
@@ -375,7 +383,7 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
         return; // the reply is for an earlier process of this node
     }
     // A rolled-back disk does not know the members that joined later, but they can expose it (G2).
-    bool is_known = reply->author < core->seat_count;
+    bool is_known = reply->author < core->index_count;
     if (is_known) {
         note_author(core, message);
     }
@@ -386,10 +394,11 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
     if (!id_equal(reply->author_cluster_id, core->config.cluster_id) ||
         !is_listed(core) ||
         !id_equal(reply->known_incarnation, core->settings.incarnation)) {
-        return; // one side does not know the current member yet; ROSTERs settle that (Z5)
+        // one side does not know the current member yet; Config messages settle that (Z5)
+        return;
     }
-    if (reply->twin_nonce != 0) {
-        hear_of_twin(core, reply);
+    if (reply->clone_nonce != 0) {
+        hear_of_clone(core, reply);
     } else if (remembers_more(core, &reply->seen)) {
         core_halt(core, PAXOS_HALT_AMNESIA, reply->author);
     } else {
@@ -397,15 +406,15 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
     }
 }
 
-void gate_receive_hello_reply(struct paxos_core *core,
-                              const struct paxos_message *message)
+void startup_check_receive_hello_reply(struct paxos_core *core,
+                                       const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    if (reply->author >= PAXOS_MEMBERS_MAX || reply->about >= core->seat_count ||
+    if (reply->author >= PAXOS_MEMBERS_MAX || reply->about >= core->index_count ||
         reply->author == reply->about) {
         return;
     }
-    if (reply->about == core->settings.seat) {
+    if (reply->about == core->settings.member_index) {
         hear_reply(core, message);
     } else if (reply->author == message->from) {
         // This node relayed the Hello, so it relays the reply.
@@ -413,7 +422,7 @@ void gate_receive_hello_reply(struct paxos_core *core,
     }
 }
 
-bool gate_admit(struct paxos_core *core, const struct paxos_message *message)
+bool startup_check_admit(struct paxos_core *core, const struct paxos_message *message)
 {
     // Only the directory in Config counts, regardless of the sender's address (G1).
     bool is_named = id_equal(message->cluster_id, core->config.cluster_id) &&
@@ -424,13 +433,14 @@ bool gate_admit(struct paxos_core *core, const struct paxos_message *message)
         !appointments_admit(core, message->from)) {
         return false;
     }
-    if (rivals_is_one(core, message->from, message->from_incarnation, message->boot)) {
+    if (unconfirmed_is_sender(core, message->from, message->from_incarnation,
+                              message->boot)) {
         return true; // a Fetch, whose response goes to the member's address (G5)
     }
     struct peer *peer = &core->peers[message->from];
     struct paxos_watermark shown = {.boot = message->boot};
     peer->direct_until_ms = core->now_ms + core->settings.stall_ms;
-    gate_note(core, message->from, shown);
+    startup_check_note(core, message->from, shown);
     peer->heard_ms = core->now_ms;
     return true;
 }

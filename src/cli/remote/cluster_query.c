@@ -1,29 +1,29 @@
 /*
- * canvass.c - asks one node after another until a response suffices. `history` and --at need this,
- * because each node keeps its own history, and libconsens does not fail over after a valid
+ * cluster_query.c - asks one node after another until a response suffices. `history` and --at need
+ * this, because each node keeps its own history, and libconsens does not fail over after a valid
  * response.
  */
-#include "cli/remote/canvass.h"
+#include "cli/remote/cluster_query.h"
 
 #include "client/discovery.h"
 #include "wire/endpoints.h"
 
 enum { PROBE_MS = 2000 }; // the delay for each node that is down
 
-/* Connects to any node. The others are contacted only if canvass_ask() needs them. */
-int canvass_open(const struct remote *remote, struct canvass *out)
+/* Connects to any node. The others are contacted only if cluster_query_ask() needs them. */
+int cluster_query_open(const struct remote *remote, struct cluster_query *out)
 {
-    *out = (struct canvass){0};
+    *out = (struct cluster_query){0};
     int code = target_find(remote->command, &remote->target, &out->target);
     out->client = code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : NULL;
     return code == CLI_OK && out->client == NULL ? CLI_USAGE : code;
 }
 
-void canvass_close(struct canvass *canvass)
+void cluster_query_close(struct cluster_query *query)
 {
-    consens_client_destroy(&canvass->client);
+    consens_client_destroy(&query->client);
     for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX; i++) {
-        consens_client_destroy(&canvass->clients[i]);
+        consens_client_destroy(&query->clients[i]);
     }
 }
 
@@ -63,12 +63,12 @@ static uint64_t probe(consens_client_t *client, struct target *target)
 }
 
 /* Revisions mean nothing in another cluster, so this file and `rollback` compare this number. */
-uint64_t canvass_identify(consens_client_t *client)
+uint64_t cluster_query_identify(consens_client_t *client)
 {
     return probe(client, NULL);
 }
 
-uint64_t canvass_identify_anew(const struct remote *remote)
+uint64_t cluster_query_identify_anew(const struct remote *remote)
 {
     consens_client_t *client = NULL;
     const uint64_t cluster =
@@ -78,9 +78,9 @@ uint64_t canvass_identify_anew(const struct remote *remote)
 }
 
 /* Asks with a new client, because an earlier one refuses another cluster. */
-bool canvass_is_replaced(const struct remote *remote, uint64_t cluster)
+bool cluster_query_is_replaced(const struct remote *remote, uint64_t cluster)
 {
-    const uint64_t present = canvass_identify_anew(remote);
+    const uint64_t present = cluster_query_identify_anew(remote);
     return present != 0 && cluster != 0 && present != cluster;
 }
 
@@ -88,51 +88,50 @@ bool canvass_is_replaced(const struct remote *remote, uint64_t cluster)
  * Returns a client for this endpoint alone, or NULL. Each endpoint is tried once. An advertised
  * address may lead to another cluster, whose revisions mean nothing here.
  */
-static consens_client_t *reach(struct canvass *canvass, uint32_t index)
+static consens_client_t *reach(struct cluster_query *query, uint32_t index)
 {
-    consens_client_t **client = &canvass->clients[index];
-    if ((canvass->tried_mask >> index & 1u) == 0) {
-        canvass->tried_mask |= 1u << index;
-        *client = target_connect(&canvass->target, 1u << index);
-        if (*client != NULL && canvass_identify(*client) != canvass->cluster) {
+    consens_client_t **client = &query->clients[index];
+    if ((query->tried_mask >> index & 1u) == 0) {
+        query->tried_mask |= 1u << index;
+        *client = target_connect(&query->target, 1u << index);
+        if (*client != NULL && cluster_query_identify(*client) != query->cluster) {
             consens_client_destroy(client);
         }
     }
     return *client;
 }
 
-bool canvass_is_readable(const struct consens_answer *answer)
+bool cluster_query_is_readable(const struct consens_answer *answer)
 {
     return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
 }
 
 /* Asks the cluster's nodes in turn. The first response that suffices replaces *future. */
-consens_client_t *canvass_ask(struct canvass *canvass,
-                              const consens_request_t *request,
-                              bool (*suffices)(const struct consens_answer *answer),
-                              consens_future_t **future,
-                              struct endpoint *out_node)
+consens_client_t *cluster_query_ask(struct cluster_query *query,
+                                    const consens_request_t *request,
+                                    bool (*suffices)(const struct consens_answer *answer),
+                                    consens_future_t **future,
+                                    struct endpoint *out_node)
 {
-    if (!canvass->has_listed) {
-        canvass->has_listed = true;
-        canvass->cluster =
-            probe(canvass->client, discovery_is_allowed() ? &canvass->target : NULL);
+    if (!query->has_listed) {
+        query->has_listed = true;
+        query->cluster =
+            probe(query->client, discovery_is_allowed() ? &query->target : NULL);
     }
-    for (uint32_t i = 0; canvass->cluster != 0 && i < canvass->target.endpoints.count;
-         i++) {
-        if (reach(canvass, i) == NULL) {
+    for (uint32_t i = 0; query->cluster != 0 && i < query->target.endpoints.count; i++) {
+        if (reach(query, i) == NULL) {
             continue;
         }
-        consens_future_t *other = consens_send(canvass->clients[i], request);
+        consens_future_t *other = consens_send(query->clients[i], request);
         const struct consens_answer *answer = consens_future_get(other);
         if (suffices(answer)) {
             consens_future_destroy(future);
             *future = other;
-            *out_node = canvass->target.endpoints.items[i];
-            return canvass->clients[i];
+            *out_node = query->target.endpoints.items[i];
+            return query->clients[i];
         }
         if (answer->is_retryable) { // it would delay each further question
-            consens_client_destroy(&canvass->clients[i]);
+            consens_client_destroy(&query->clients[i]);
         }
         consens_future_destroy(&other);
     }
