@@ -192,10 +192,11 @@ $(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/etcd/proto/%.proto
 
 # ---- the program and libconsens -----------------------------------------------------------
 
+SOURCES := $(sort $(shell find src -name '[!.]*.[ch]'))
 objects = $(patsubst %.c,$(B)/%.o,$(wildcard $(1)))
-MAIN    := $(call objects,src/main.c src/overrides/getpid.c \
-    $(if $(STATIC),src/overrides/standalone.c src/overrides/nsswitch.c))
-OBJECTS := $(filter-out $(MAIN),$(call objects,src/*/*.c src/*/*/*.c)) $(B)/etcd.pb-c.o $(B)/assets.o
+MAIN    := $(call objects,src/main.c src/net/overrides/getpid.c \
+    $(if $(STATIC),src/net/overrides/standalone.c src/net/overrides/nsswitch.c))
+OBJECTS := $(filter-out $(MAIN),$(call objects,$(filter %.c,$(SOURCES)))) $(B)/etcd.pb-c.o $(B)/assets.o
 ARCHIVE := $(B)/libconsens-all.a
 PROGRAM := $(B)/consens
 SONAME  := libconsens.so.0
@@ -211,7 +212,7 @@ all: program $(LIBCONSENS) ## build the program, build/consens, and libconsens
 EDITOR_FLAGS = $(filter -std=% -D_POSIX% -I%,$(BASE_FLAGS)) -Itests -I. $(filter -I% -D%,$(CPPFLAGS))
 all: build/compile_commands.json
 build/compile_commands.json: config/scripts/compile-commands.sh $(B)/flags \
-    $(wildcard $(foreach top,src tests loadtest,$(top)/ $(top)/*/ $(top)/*/*/))
+    $(wildcard src/ src/*/ src/*/*/ src/*/*/*/ $(foreach top,tests loadtest,$(top)/ $(top)/*/ $(top)/*/*/))
 	@$< '$(subst ','\'',$(EDITOR_FLAGS))' $(filter %.c,$(C_FILES)) >$@.new && $(FINISH)
 
 # A make that is killed must not leave a half-written file, which the next one would accept.
@@ -231,7 +232,7 @@ $(B)/etcd.pb-c.o: $(GENERATED)/etcd.pb-c.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -w -c $< -o $@
 
 # The web page and openapi.json. The list is rewritten only when a file is added or removed.
-ASSETS := $(sort $(wildcard $(addprefix src/ui/*.,html css js svg) src/front/rest/openapi.json))
+ASSETS := $(sort $(wildcard $(addprefix src/front/ui/*.,html css js svg) src/front/rest/openapi.json))
 $(B)/assets.list: FORCE
 	@mkdir -p $(@D)
 	@echo '$(ASSETS)' | cmp -s - $@ || echo '$(ASSETS)' >$@
@@ -251,22 +252,22 @@ $(ARCHIVE): $(OBJECTS)
 # optimization, and links them before the archive. Tests and libconsens use only the archive.
 in = $(foreach name,$(2),$(or $(wildcard src/$(1)/$(name).c src/$(1)/*/$(name).c), \
     $(if $(wildcard src/$(1)/*.c),$(error HOT names $(name).c, which is not in src/$(1)))))
-HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,api,ops options request) \
-    $(call in,wire,arguments client_request client_response command reader) \
-    $(call in,service,authorizer dispatch postponed service access/callers members/unavailability) \
-    $(call in,service/pending,barrier cluster long_polls responder waiters) \
-    $(call in,service,access/usage keys/pacer keys/read_path keys/write_path results/reads) \
-    $(call in,base,bytes block_cache digest shared stream_mux) $(call in,limits,memory) $(call in,wire,caller) \
+HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,protocol/api,ops options request) \
+    $(call in,protocol/wire,arguments client_request client_response command reader) \
+    $(call in,engine/service,authorizer dispatch postponed service access/callers members/unavailability) \
+    $(call in,engine/service/pending,barrier cluster long_polls responder waiters) \
+    $(call in,engine/service,access/usage keys/pacer keys/read_path keys/write_path results/reads) \
+    $(call in,base,bytes block_cache digest shared stream_mux) $(call in,base/limits,memory) $(call in,protocol/wire,caller) \
     $(call in,etcd/grpc,fields filter loop node_quotas response session stream stream_limits thread_state) \
     $(call in,etcd/api,call call_credential checks counters keys kv range_response range_sender) \
     $(call in,etcd/api,scan watch watch_events writes) \
     $(call in,etcd/proto,arena fast_pack message) $(call in,front,inproc/inproc zmq/fanout) \
-    $(call in,net,admission body connection feed host job parse render worker) $(call in,base,text) \
+    $(call in,net/http,admission body connection feed host job parse render worker) $(call in,base,text) \
     $(call in,front/rest,auth credential head options read reply rest rest_session route serve write) \
-    $(call in,service/watch,chains watchers watches) \
-    $(call in,replica,apply write_quota inspect liveness proposals renewals reports) \
-    $(call in,replica,inflight slot write_queue) \
-    $(call in,kv,expiry hash_index history history_trim items kv operations sessions state)
+    $(call in,engine/service/watch,chains watchers watches) \
+    $(call in,engine/replica,apply write_quota inspect liveness proposals renewals reports) \
+    $(call in,engine/replica,inflight slot write_queue) \
+    $(call in,engine/kv,expiry hash_index history history_trim items kv operations sessions state)
 # That path is many small functions, so more inlining spares a put 6 % of its instructions.
 LTO_FLAGS := -flto --param max-inline-insns-auto=80 --param inline-unit-growth=100
 LTO_OBJECTS := $(if $(filter 1-release,$(LTO)-$(VARIANT)$(IS_CLANG)),$(HOT:%.c=$(B)/lto/%.o))

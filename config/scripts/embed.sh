@@ -1,6 +1,6 @@
 #!/bin/sh
 # embed.sh FILE...: prints the C source of the table in src/front/rest/assets.h. The files of
-# src/ui get the paths /-/ui/NAME, and others /-/NAME.
+# src/front/ui get the paths /-/ui/NAME, and others /-/NAME.
 set -eu
 echo '#include "front/rest/assets.h"'
 index=0
@@ -19,7 +19,7 @@ index=0
 for file; do
     index=$((index + 1))
     case $file in
-    src/ui/*) path=/-/${file#src/} ;;
+    src/front/ui/*) path=/-/${file#src/front/} ;;
     *) path=/-/${file##*/} ;;
     esac
     echo "{\"$path\", file_$index, sizeof file_$index - 1},"

@@ -10,7 +10,7 @@
  * the models.
  *
  * The core knows entries only by slot, time and digests; the caller keeps the payloads.
- * src/paxos/rules.md explains rule ids such as A7. A parameter `member` is a member index.
+ * src/engine/paxos/rules.md explains rule ids such as A7. A parameter `member` is a member index.
  *
  * After every paxos_step() the caller must, in this order:
  *   1. BODIES   keep the payloads that the core now refers to: after PROPOSE, the proposed one if

@@ -1,7 +1,7 @@
 /*
  * consens/paxos_message.h - the messages between cores, and their field types.
  *
- * Part of <consens/paxos.h>, which callers include. src/wire encodes the messages.
+ * Part of <consens/paxos.h>, which callers include. src/protocol/wire encodes the messages.
  *
  * Thread: any; this file only declares types.
  */

@@ -8,9 +8,9 @@
  */
 #include "loadtest/drivers/message.h"
 
-#include "wire/client_request.h"
-#include "wire/reader.h"
-#include "wire/writer.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/reader.h"
+#include "protocol/wire/writer.h"
 
 enum {
     RESPONSE_FIELDS = 8,

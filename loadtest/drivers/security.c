@@ -4,8 +4,8 @@
 #include "base/plain_files.h"
 #include "client/client.h"
 #include "config/environment.h"
-#include "crypto/authority.h"
 #include "loadtest/drivers/tls.h"
+#include "net/crypto/authority.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "loadtest/drivers/tls.h"
 
 #include "base/check.h"
-#include "crypto/system_cas.h"
+#include "net/crypto/system_cas.h"
 
 #include <errno.h>
 #include <openssl/err.h>

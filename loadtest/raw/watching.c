@@ -15,8 +15,8 @@
 #include "program.h"
 #include "stats.h"
 
-#include "wire/client_request.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 /*
  * duration.h - parses a duration: one or more numbers, each with a unit, such as "500ms", "1.5s",
  * "1h30m" or "7d". This is Go's syntax without a sign, and with days of 24 hours. Flags, settings
- * and HTTP parameters all use it; src/ui/format.js has the same for the web page.
+ * and HTTP parameters all use it; src/front/ui/format.js has the same for the web page.
  *
  * Thread: any.
  */

@@ -1,6 +1,6 @@
 /*
  * limits.h - the limits that several folders use, their reasons, and the relations between them.
- * A module keeps its own. limits/README.md lists the resources that clients can use up.
+ * A module keeps its own. base/limits/README.md lists the resources that clients can use up.
  *
  * Thread: any.
  */
@@ -32,7 +32,8 @@ enum {
     LIMIT_CASES = 16,
     LIMIT_NUMBER_BYTES = 1024, // parsed by incr, including leading zeros
     LIMIT_CASE_PARTS = 1024,   // conditions, and operations, in all branches
-    // The same with guards (api/txn.h). etcd's default allows 64 nested txns of 64 operations.
+    // The same with guards (protocol/api/txn.h). etcd's default allows 64 nested txns of 64
+    // operations.
     LIMIT_GUARDED_PARTS = 4096,
     LIMIT_GUARDED_CASES = 2 * LIMIT_GUARDED_PARTS, // each has a condition or an operation
     // The prev values and added names of one request; the second: in logs below LEVEL_RANGES.
@@ -86,7 +87,7 @@ enum {
     // A larger frame closes the connection. A message between LIMIT_CLIENT_MESSAGE_BYTES and this
     // size gets an error response.
     LIMIT_CLIENT_FRAME_BYTES = LIMIT_CLIENT_MESSAGE_BYTES + 4096,
-    // Whole and partial messages that the engine has not read (handshake/inbox.h).
+    // Whole and partial messages that the engine has not read (net/handshake/inbox.h).
     LIMIT_CLIENT_INBOX_BYTES = 32 * 1024 * 1024,
 
     /* ---- backups ---- */

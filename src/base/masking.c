@@ -12,7 +12,7 @@
 extern char **environ;
 
 enum {
-    SECRET_DIGITS = 64,    // of a token (api/token.h), and of a cluster
+    SECRET_DIGITS = 64,    // of a token (protocol/api/token.h), and of a cluster
     SECRET_DIGITS_MIN = 8, // fewer are not taken for the start of a token
     ARGUMENTS_MAX = 16,    // with a password
     ARGUMENT_BYTES = 512,

@@ -29,7 +29,7 @@ struct progress {
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
     atomic_bool has_accounts;   // `auth enable` is in force; it may lag by a turn
     _Atomic uint64_t revision;  // of the applied state; likewise
-    // As in wire/endpoints.h. The second is set before any thread starts.
+    // As in protocol/wire/endpoints.h. The second is set before any thread starts.
     _Atomic uint64_t cluster;
     uint64_t process_tag;
 

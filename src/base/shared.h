@@ -20,7 +20,7 @@ shared_adopt(struct cs_view bytes, void (*free_owner)(void *owner), void *owner)
 
 /* Adds the bytes to a total of the process until the last release. Further calls add nothing. */
 void shared_charge(struct shared *shared);
-/* That total, for the memory budget (limits/memory.h). */
+/* That total, for the memory budget (base/limits/memory.h). */
 uint64_t shared_charged_bytes(void);
 
 struct shared *shared_retain(struct shared *shared);

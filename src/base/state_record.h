@@ -1,6 +1,7 @@
 /*
  * state_record.h - the framing of a saved state, which is a sequence of records. Files and messages
- * that carry records need only their boundaries. kv/records/record.h describes their content.
+ * that carry records need only their boundaries. engine/kv/records/record.h describes their
+ * content.
  *
  *    0   4  bytes of the whole record, including this header; little endian
  *    4   4  type (enum kv_record_type)

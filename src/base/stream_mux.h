@@ -49,7 +49,7 @@ struct mux_socket {
     void *event_data;
     void *socket;        // opened for the first message
     bool may_have_input; // its owner sets this on an event; sending does too
-    struct memo *memo;   // its owner's cache for the streams (limits/memo.h), or NULL
+    struct memo *memo; // its owner's cache for the streams (base/limits/memo.h), or NULL
     struct mux_slot *slots;
     uint32_t slot_count;
     uint32_t first_free; // 0: none

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-// The commands that api/ops.h describes.
+// The commands that protocol/api/ops.h describes.
 // clang-format off
 #define COLUMN_CLI(command, arguments, summary, sample, text)                            \
     .name = (command), .about = (summary), .example = (sample), .notes = (text),         \

@@ -2,8 +2,8 @@
 
 #include "base/alloc.h"
 #include "cli/commands.h"
-#include "crypto/heap.h"
-#include "wire/json_heap.h"
+#include "net/crypto/heap.h"
+#include "protocol/wire/json_heap.h"
 
 void out_of_memory_install(bool runs_nodes)
 {

@@ -6,9 +6,9 @@
 #include "cli/output.h"
 
 #include "base/entropy.h"
+#include "base/fs/file_system.h"
+#include "base/fs/files.h"
 #include "config/environment.h"
-#include "fs/file_system.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>

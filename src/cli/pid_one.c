@@ -1,8 +1,8 @@
 #include "cli/pid_one.h"
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/commands.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "client/batches.h"
 
 #include "base/check.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 static_assert((int)BATCH_TRIES_MAX <= (int)CLIENT_BATCH_REQUESTS_MAX, "protocol.md");
 

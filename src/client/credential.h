@@ -8,8 +8,8 @@
 #ifndef CONSENS_CLIENT_CREDENTIAL_H
 #define CONSENS_CLIENT_CREDENTIAL_H
 
-#include "api/token.h"
-#include "wire/password.h"
+#include "protocol/api/token.h"
+#include "protocol/wire/password.h"
 
 enum { CREDENTIAL_PATH_BYTES = 4096 };
 

@@ -4,8 +4,8 @@
  */
 #include "client/discovery.h"
 
-#include "api/ops.h"
 #include "config/environment.h"
+#include "protocol/api/ops.h"
 
 #include <string.h>
 

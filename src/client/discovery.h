@@ -13,9 +13,9 @@
 #ifndef CONSENS_CLIENT_DISCOVERY_H
 #define CONSENS_CLIENT_DISCOVERY_H
 
-#include "api/response.h"
 #include "client/links.h"
-#include "wire/endpoints.h"
+#include "protocol/api/response.h"
+#include "protocol/wire/endpoints.h"
 
 enum { DISCOVERY_ID = 2 }; // of its requests; smaller than the id of any call
 

@@ -55,7 +55,7 @@ enum {
     HOST_ADDRESS_BYTES = 80, // tcp://[IPv6 address%interface]:port
 };
 
-struct node_tags {    // of the node that has responded at a URL (wire/endpoints.h)
+struct node_tags { // of the node that has responded at a URL (protocol/wire/endpoints.h)
     uint64_t process; // 0: the endpoint is no URL
     uint64_t cluster; // 0: none yet
 };

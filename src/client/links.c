@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
-#include "wire/client_request.h"
+#include "protocol/wire/client_request.h"
 
 #include <poll.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
- * options.c - the setters of client.h. api/options.h has their ranges, and the operations that
- * accept them.
+ * options.c - the setters of client.h. protocol/api/options.h has their ranges, and the operations
+ * that accept them.
  */
 #include "base/limits.h"
 #include "client/request.h"

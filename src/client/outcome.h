@@ -7,7 +7,7 @@
 #define CONSENS_CLIENT_OUTCOME_H
 
 #include "base/bytes.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <consens/client.h>
 

@@ -4,7 +4,7 @@
 #include "base/extremes.h"
 #include "base/limits.h"
 #include "base/text.h"
-#include "wire/txn.h"
+#include "protocol/wire/txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,8 +165,8 @@ struct consens_request *request_of(uint32_t operation,
     return request;
 }
 
-// consens_request_put() and the other constructors of client.h, by the shapes in api/ops.h.
-// clang-format off
+// consens_request_put() and the other constructors of client.h, by the shapes in
+// protocol/api/ops.h. clang-format off
 #define SHAPE_VOID(function, operation)                                                  \
     consens_request_t *function(void)                                                    \
     {                                                                                    \
@@ -178,8 +178,8 @@ struct consens_request *request_of(uint32_t operation,
         return request_of(operation, key, key_bytes, NULL, 0);                           \
     }
 #define SHAPE_KEY_VALUE(function, operation)                                             \
-    consens_request_t *function(const void *key, size_t key_bytes,                       \
-                                const void *value, size_t value_bytes)                   \
+    consens_request_t *function(const void *key, size_t key_bytes, const void *value,    \
+                                size_t value_bytes)                                      \
     {                                                                                    \
         return request_of(operation, key, key_bytes, value, value_bytes);                \
     }

@@ -7,9 +7,9 @@
 #ifndef CONSENS_CLIENT_REQUEST_H
 #define CONSENS_CLIENT_REQUEST_H
 
-#include "api/options.h"
-#include "api/txn.h"
-#include "wire/client_request.h"
+#include "protocol/api/options.h"
+#include "protocol/api/txn.h"
+#include "protocol/wire/client_request.h"
 
 #include <consens/client.h>
 

@@ -11,7 +11,7 @@
 #define CONSENS_CLIENT_TRIES_H
 
 #include "client/future.h"
-#include "wire/slot_key.h"
+#include "protocol/wire/slot_key.h"
 
 /* Numbers the writes of a session, so that each is applied exactly once (X1). All writes below
  * `lowest` are complete, and lowest <= next <= lowest + CONSENS_SESSION_WRITES_MAX. */

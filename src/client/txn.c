@@ -1,4 +1,4 @@
-#include "wire/txn.h"
+#include "protocol/wire/txn.h"
 
 #include "base/extremes.h"
 #include "base/limits.h"

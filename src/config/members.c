@@ -498,7 +498,7 @@ static bool check_known_names(const struct settings_source *source,
     return true;
 }
 
-/* The peers' names are resolved while the node runs (src/peers). */
+/* The peers' names are resolved while the node runs (src/net/peers). */
 static bool look_up_own_name(const struct settings_source *source,
                              struct settings *settings,
                              struct error *out_error)

@@ -3,7 +3,8 @@
  * sorts it, and finds this node in it.
  *
  * The founders of a cluster must derive the same list in the same order: their indexes in it are
- * their member indexes. Afterwards the list only gives addresses (start/member_index.h).
+ * their member indexes. Afterwards the list only gives addresses
+ * (node/start/decision/member_index.h).
  *
  * Thread: any.
  */

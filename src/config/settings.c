@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "base/limits/memory.h"
 #include "base/log.h"
 #include "config/address.h"
 #include "config/cgroup.h"
@@ -14,7 +15,6 @@
 #include "config/schema.h"
 #include "config/variables.h"
 #include "config/zpl.h"
-#include "limits/memory.h"
 
 #include <string.h>
 #include <strings.h>

@@ -92,7 +92,7 @@ struct settings {
     // written and as they resolved, http_names, the machine's name, and loopback.
     char own_hosts[SETTINGS_OWN_HOSTS_BYTES];
     char advertised_hosts[SETTINGS_HOSTS_BYTES]; // those among them that it advertises
-    bool checks_every_host; // it serves only loopback, without a secret (net/host.h)
+    bool checks_every_host; // it serves only loopback, without a secret (net/http/host.h)
     // Files; "": not set. A relative path has been joined to the configuration file's directory.
     char secret[SETTINGS_PATH_BYTES];
     char tls_certificate[SETTINGS_PATH_BYTES];
@@ -117,7 +117,7 @@ struct settings {
     bool has_etcd;               // some node of the settings has an etcd port
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
-    uint64_t budget_bytes;       // of the whole process (limits/memory.h); likewise
+    uint64_t budget_bytes;       // of the whole process (base/limits/memory.h); likewise
     uint64_t heartbeat_ms;
     uint64_t progress_interval_ms; // of etcd's progress notifications; 0: not set
     uint32_t log_level;            // enum log_level

@@ -2,10 +2,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "crypto/authority.h"
-#include "crypto/system_cas.h"
-#include "fs/files.h"
-#include "wire/in_json.h"
+#include "base/fs/files.h"
+#include "net/crypto/authority.h"
+#include "net/crypto/system_cas.h"
+#include "protocol/wire/in_json.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 #define CONSENS_NODE_FETCH_H
 
 #include "config/address.h"
-#include "crypto/secret.h"
+#include "net/crypto/secret.h"
 
 #include <jansson.h>
 

@@ -3,13 +3,13 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
 #include "base/log.h"
 #include "base/spare.h"
 #include "config/cgroup.h"
 #include "config/transport.h"
-#include "handshake/inbox.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
+#include "net/handshake/inbox.h"
 
 #include <errno.h>
 #include <malloc.h>

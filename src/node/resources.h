@@ -25,7 +25,7 @@ struct resource_needs resources_count_needs(const struct settings *settings);
 
 /*
  * Raises the soft limit on open files to the hard limit or LIMIT_OPEN_FILES, and gives clients
- * their pool (limits/descriptors.h). Fails if the hard limit is below `open_files`.
+ * their pool (base/limits/descriptors.h). Fails if the hard limit is below `open_files`.
  */
 bool resources_raise_open_files(uint64_t open_files, struct error *out_error);
 

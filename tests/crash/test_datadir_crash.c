@@ -2,8 +2,8 @@
  * Each way to replace a node's files is interrupted at every file call, and so is the settling
  * that follows. The directory then has all old files or all new ones.
  */
-#include "datadir/notes.h"
-#include "datadir/replace.h"
+#include "node/datadir/notes.h"
+#include "node/datadir/replace.h"
 #include "support/log_fixture.h"
 
 #include <errno.h>

@@ -1,14 +1,14 @@
 /* The saved history: after any fault, a start loads a part of the true history, or none (V4). */
-#include "node/starting/history_file.h"
+#include "node/start/history_file.h"
 
 #include "base/digest.h"
-#include "kv/history/history_pack.h"
-#include "snapshot/worker.h"
+#include "engine/kv/history/history_pack.h"
+#include "engine/snapshot/worker.h"
+#include "engine/wal/snapshot_files.h"
+#include "engine/wal/wal.h"
 #include "support/disk.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
-#include "wal/snapshot_files.h"
-#include "wal/wal.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -4,10 +4,10 @@
  *
  * One command a slot makes the state, so the revision says which slot a state belongs to.
  */
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "node/starting/state_file.h"
-#include "snapshot/worker.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/snapshot/worker.h"
+#include "node/start/state_file.h"
 #include "support/log_fixture.h"
 
 #include <setjmp.h>

@@ -3,14 +3,14 @@
  * must have its state, and go on for several more rounds: so no crash may cost it a file. Whatever
  * it frees is lost, as to a program that keeps filling the volume.
  */
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "node/starting/state_file.h"
-#include "snapshot/worker.h"
-#include "snapshot/writer.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/snapshot/worker.h"
+#include "engine/snapshot/writer.h"
+#include "engine/wal/segment.h"
+#include "engine/wal/spares.h"
+#include "node/start/state_file.h"
 #include "support/log_fixture.h"
-#include "wal/segment.h"
-#include "wal/spares.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

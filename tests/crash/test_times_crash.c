@@ -1,6 +1,6 @@
 /* The file `times`: a loss of power costs at most the last minute, and a stop nothing (H7). */
-#include "node/starting/boot.h"
-#include "service/state.h"
+#include "engine/service/state.h"
+#include "node/start/boot.h"
 #include "support/disk.h"
 #include "unit/support/nodes.h"
 

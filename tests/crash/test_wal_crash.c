@@ -7,7 +7,7 @@
  * state, perhaps with the block that was in flight (I11, I21), and a higher boot number.
  * After a failed call nothing more may have been acknowledged (I22).
  */
-#include "wal/wal.h"
+#include "engine/wal/wal.h"
 
 #include "support/disk.h"
 #include "support/twin.h"

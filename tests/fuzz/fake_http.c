@@ -1,7 +1,7 @@
 #include "fuzz/fake_http.h"
 
 #include "base/check.h"
-#include "net/parse.h"
+#include "net/http/parse.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /*
  * fake_http.h - a connection of civetweb 1.15 without civetweb: the functions of it that
- * src/net calls, over bytes in memory. Heads are split in place as civetweb does it (see
- * src/net/parse.c and the facts it rests on).
+ * src/net/http calls, over bytes in memory. Heads are split in place as civetweb does it (see
+ * src/net/http/parse.c and the facts it rests on).
  *
  * Beside it a second opinion on where a request ends, from the raw bytes and by the letter
  * of RFC 9112: what the two do not agree on is request smuggling.

@@ -6,11 +6,11 @@
  */
 #include "fuzz/input.h"
 
-#include "kv/auth/account_records.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
-#include "wire/auth_change.h"
+#include "engine/kv/auth/account_records.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
+#include "protocol/wire/auth_change.h"
 
 static void take_change(struct kv *kv, struct cs_view value)
 {

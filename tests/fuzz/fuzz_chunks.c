@@ -8,7 +8,7 @@
 #include "fuzz/input.h"
 
 #include "base/check.h"
-#include "net/chunks.h"
+#include "net/http/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {

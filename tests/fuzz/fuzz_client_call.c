@@ -8,11 +8,11 @@
 #include "fuzz/input.h"
 
 #include "base/limits.h"
-#include "wire/branches.h"
-#include "wire/client_request.h"
-#include "wire/client_response.h"
-#include "wire/command.h"
-#include "wire/txn.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
+#include "protocol/wire/command.h"
+#include "protocol/wire/txn.h"
 
 static struct cs_buffer packed;
 

@@ -7,8 +7,8 @@
 #include "fuzz/input.h"
 
 #include "base/limits.h"
-#include "wire/branches.h"
-#include "wire/command.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/command.h"
 
 #include <consens/paxos.h>
 

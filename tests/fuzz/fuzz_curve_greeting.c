@@ -1,13 +1,13 @@
 /*
- * fuzz_curve_greeting.c - the first bytes of a stranger (handshake/curve_greeting.h), in pieces of
- * any size.
+ * fuzz_curve_greeting.c - the first bytes of a stranger (net/handshake/curve_greeting.h), in pieces
+ * of any size.
  *
  * The stage and the findings equal those of a parser that sees all bytes at once. So no frame above
  * the limit, and no byte after the second frame, passes unnoticed.
  */
 #include "fuzz/input.h"
 
-#include "handshake/curve_greeting.h"
+#include "net/handshake/curve_greeting.h"
 
 enum { GREETING_BYTES = 64, MECHANISM_AT = 12, PIECE_BYTES_MAX = 256 };
 

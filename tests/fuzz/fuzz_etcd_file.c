@@ -11,12 +11,12 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memfd_create
 #include "fuzz/input.h"
 
+#include "engine/kv/auth/accounts.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
 #include "etcd/file/import.h"
 #include "etcd/file/layout.h"
-#include "kv/auth/accounts.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
 #include "unit/support/bolt_file.h"
 
 #include <sys/mman.h>

@@ -9,12 +9,12 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memfd_create
 #include "fuzz/input.h"
 
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
 #include "etcd/file/builder.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
 
 #include <sys/mman.h>
 #include <unistd.h>

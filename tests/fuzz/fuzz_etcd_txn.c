@@ -11,7 +11,7 @@
 #include "fuzz/input.h"
 
 #include "etcd/api/plan.h"
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
 struct walk {
     uint64_t truths;

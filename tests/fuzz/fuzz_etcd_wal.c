@@ -12,7 +12,7 @@
 
 #include "etcd/file/import.h"
 #include "etcd/file/members.h"
-#include "node/swap/takeover_log.h"
+#include "node/takeover/takeover_log.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 

@@ -1,5 +1,6 @@
 /*
- * fuzz_frames.c - a client's bytes (handshake/frames.h and routing_id.h), in pieces of any size.
+ * fuzz_frames.c - a client's bytes (net/handshake/frames.h and routing_id.h), in pieces of any
+ * size.
  *
  * The frames and the routing id equal those found in all bytes at once. So a client cannot change
  * its charge by the way it splits its bytes.
@@ -7,8 +8,8 @@
 #include "fuzz/input.h"
 
 #include "base/digest.h"
-#include "handshake/frames.h"
-#include "handshake/routing_id.h"
+#include "net/handshake/frames.h"
+#include "net/handshake/routing_id.h"
 
 enum { PIECE_BYTES_MAX = 256 };
 

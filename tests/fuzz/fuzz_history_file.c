@@ -11,8 +11,8 @@
 #include "fuzz/input.h"
 
 #include "base/digest.h"
-#include "kv/history/history.h"
-#include "node/starting/history_file.h"
+#include "engine/kv/history/history.h"
+#include "node/start/history_file.h"
 #include "support/disk.h"
 #include "unit/support/cases_rig.h"
 

@@ -9,7 +9,7 @@
  */
 #include "fuzz/input.h"
 
-#include "node/starting/join.h"
+#include "node/start/join.h"
 
 static const struct member_info OWN = {.name = "n4", .peer = "tcp://10.0.0.4:4000"};
 

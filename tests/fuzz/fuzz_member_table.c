@@ -1,8 +1,8 @@
 /* Changes of the member table, each after a byte with its size. Any table must survive a save. */
 #include "base/check.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/store/member_table.h"
 #include "fuzz/input.h"
-#include "kv/records/record.h"
-#include "kv/store/member_table.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {

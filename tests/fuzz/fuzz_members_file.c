@@ -2,7 +2,7 @@
  * members_file: the file `members`, as a start loads it.
  *
  *   - A book that loads packs to the same bytes again, and only zeros follow them.
- *   - Its texts have only the characters that wire/member_info.h allows.
+ *   - Its texts have only the characters that protocol/wire/member_info.h allows.
  *   - Any other file yields an empty book, never a part of one.
  *
  *   input  an even byte: the file as it is
@@ -12,9 +12,9 @@
 
 #include "base/digest.h"
 #include "base/log.h"
-#include "node/running/members_writer.h"
+#include "engine/wal/small_files.h"
+#include "node/run/members_writer.h"
 #include "support/disk.h"
-#include "wal/small_files.h"
 
 enum { CHECKSUM_BYTES = 8, DISK_BYTES = 4 * MEMBERS_FILE_BYTES_MAX };
 

@@ -6,7 +6,7 @@
  */
 #include "fuzz/input.h"
 
-#include "wire/node_report.h"
+#include "protocol/wire/node_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {

@@ -9,9 +9,9 @@
  */
 #include "fuzz/input.h"
 
+#include "protocol/wire/member_info.h"
+#include "protocol/wire/peer_message.h"
 #include "unit/support/wire_samples.h"
-#include "wire/member_info.h"
-#include "wire/peer_message.h"
 
 enum { MODES = 3, EDITS_MAX = 16, EDIT_BYTES_MAX = 16 };
 

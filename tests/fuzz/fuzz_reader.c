@@ -9,7 +9,7 @@
  */
 #include "fuzz/input.h"
 
-#include "wire/reader.h"
+#include "protocol/wire/reader.h"
 
 #include <math.h>
 #include <msgpack.h>

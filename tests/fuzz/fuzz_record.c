@@ -10,12 +10,12 @@
 
 #include "base/digest.h"
 #include "base/limits.h"
+#include "engine/wal/block.h"
+#include "engine/wal/log_state.h"
+#include "engine/wal/record.h"
+#include "engine/wal/segment.h"
+#include "engine/wal/wal.h"
 #include "support/wal_parts.h"
-#include "wal/block.h"
-#include "wal/log_state.h"
-#include "wal/record.h"
-#include "wal/segment.h"
-#include "wal/wal.h"
 
 #include <stdlib.h>
 

@@ -13,7 +13,7 @@
 #include "fuzz/image.h"
 
 #include "base/digest.h"
-#include "wal/superblock.h"
+#include "engine/wal/superblock.h"
 
 enum { EDITS_MAX = 24, SLICE_ENTRIES = 50 };
 

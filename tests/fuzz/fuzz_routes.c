@@ -14,16 +14,16 @@
  */
 #include "fuzz/fake_http.h"
 #include "fuzz/input.h"
-#include "wire/command.h"
+#include "protocol/wire/command.h"
 
 #include "base/text.h"
 #include "front/rest/rest.h"
 #include "front/rest/serve.h"
-#include "net/feed.h"
-#include "net/streams.h"
+#include "net/http/feed.h"
+#include "net/http/streams.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/scripted_inproc.h"
-#include "wire/client_request.h"
-#include "wire/client_response.h"
 
 #include <consens/paxos.h>
 

@@ -7,7 +7,7 @@
 #include "fuzz/input.h"
 
 #include "base/hex.h"
-#include "crypto/secret.h"
+#include "net/crypto/secret.h"
 
 #include <strings.h>
 

@@ -7,8 +7,8 @@
  */
 #include "fuzz/input.h"
 
-#include "snapshot/reader.h"
-#include "snapshot/writer.h"
+#include "engine/snapshot/reader.h"
+#include "engine/snapshot/writer.h"
 #include "support/disk.h"
 
 enum {

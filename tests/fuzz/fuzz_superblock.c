@@ -11,7 +11,7 @@
 #include "fuzz/image.h"
 
 #include "base/digest.h"
-#include "wal/superblock.h"
+#include "engine/wal/superblock.h"
 
 enum { ACTS_MAX = 64, CALLS_MAX = 6, EDIT_BYTES_MAX = 32 };
 

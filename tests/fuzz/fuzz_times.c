@@ -9,10 +9,10 @@
  */
 #include "fuzz/input.h"
 
-#include "api/options.h"
 #include "base/digest.h"
 #include "base/timestamp.h"
-#include "service/times/timeline.h"
+#include "engine/service/times/timeline.h"
+#include "protocol/api/options.h"
 
 static void load(struct cs_view given)
 {

@@ -4,11 +4,11 @@
  *   - For any state that unpacks, the plan is a page that unpacks.
  *   - That page names only keys of the range, and no key twice.
  *
- *   input  one byte of flags, and the state (wire/undo.h)
+ *   input  one byte of flags, and the state (protocol/wire/undo.h)
  */
 #include "fuzz/input.h"
 
-#include "kv/undo/plan.h"
+#include "engine/kv/undo/plan.h"
 
 static struct kv *new_store(void)
 {

@@ -7,9 +7,9 @@
  */
 #include "fuzz/input.h"
 
-#include "kv/auth/users.h"
-#include "kv/records/record.h"
-#include "wire/user.h"
+#include "engine/kv/auth/users.h"
+#include "engine/kv/records/record.h"
+#include "protocol/wire/user.h"
 
 static bool has_grant(const struct user *user, const struct grant *grant)
 {

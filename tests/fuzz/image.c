@@ -1,8 +1,8 @@
 #include "fuzz/image.h"
 
 #include "base/digest.h"
+#include "engine/wal/superblock.h"
 #include "support/twin.h"
-#include "wal/superblock.h"
 
 enum {
     BLOCKS_PAST_FLOOR = 3,

@@ -4,7 +4,7 @@
  * Edits may set digests right again, or nothing behind a digest would ever be reached.
  *
  * Beside it a dumb reader of what lies there: every block whose digest is right, by hand,
- * from the byte tables of src/wal. The targets compare with it.
+ * from the byte tables of src/engine/wal. The targets compare with it.
  *
  * Thread: any one at a time.
  */
@@ -13,9 +13,9 @@
 
 #include "fuzz/input.h"
 
+#include "engine/wal/segment.h"
+#include "engine/wal/wal.h"
 #include "support/disk.h"
-#include "wal/segment.h"
-#include "wal/wal.h"
 
 enum {
     IMAGE_KINDS = 5,

@@ -3,7 +3,7 @@
  * with what fits, Fetch of the rest under the ballot, one atomic flip; streams that begin
  * again when the follower holds the ballot's log already.
  *
- * It models what is built (src/paxos/sync.c): AcceptSync is pulled, not pushed in chunks.
+ * It models what is built (src/engine/paxos/sync.c): AcceptSync is pulled, not pushed in chunks.
  * Rules: A1, A2, A3, A8 with staging, on top of all of m1_core.pml, which is included.
  * Properties: I5, I6 above all; and all others of m1_core.pml.
  * Bounds: 3 nodes, logs of 3. Ballot 1 is over: its leader proposed three entries, node n

@@ -2,7 +2,7 @@
  * m4_reads.pml - linearizable reads: rounds of the leader, requests of the other nodes, a
  * change of leaders under them.
  *
- * Rules: R1-R3, R7 and R8 as built (src/paxos/reads.c): rounds overlap, and one group waits for the
+ * Rules: R1-R3, R7 and R8 as built (src/engine/paxos/reads.c): rounds overlap, and one group waits for the
  * next; other nodes ask a leader, in requests that overlap and may confirm it.
  * Property: I13, a read's slot >= every slot acknowledged before the read began.
  * Bounds: 3 nodes, BALLOTS ballots, SLOTS writes in all; two readers with READS reads each:

@@ -3,7 +3,7 @@
  *
  * Rules: E0-E5, E7, P1's promise of a larger ballot with its two rounds of grace, A9
  * (a candidate repeats Prepare), A10 and the Nack that ends a preparer; and "return to the
- * promised ballot" of src/paxos/election.c.
+ * promised ballot" of src/engine/paxos/election.c.
  * Property: in every graph with a quorum-connected node (one that, with itself, has links
  * both ways to a quorum) some ROUNDS_MAX rounds after the graph has settled there is exactly
  * one leader that reaches a quorum, and none takes over afterwards for CALM rounds: a bounded

@@ -2,7 +2,7 @@
  * m6_sessions.pml - exactly once: sessions with numbered writes, retried through any node,
  * under changes of leaders, late copies, expiry and eviction.
  *
- * Rules: X1-X3 as built (src/kv/store/sessions.c): looked at when applied; a window of WINDOW
+ * Rules: X1-X3 as built (src/engine/kv/store/sessions.c): looked at when applied; a window of WINDOW
  * results; acknowledged; expiry by the entries' log time; past SESSIONS_MAX the one unused
  * longest goes; numbers of sessions are never given out again.
  * Properties: I14, one effect and one result of each (session, sequence), whatever node tells

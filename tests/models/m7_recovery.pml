@@ -3,7 +3,7 @@
  * tails tear, promises stand; damaged nodes abstain, are repaired from peers, or all halt.
  *
  * Rules: W2's table for blocks (torn tail, damage, floor), P4 and P5 as built
- * (src/paxos/repair.c, src/wal/damage.c), E5, A2 and A8 over a damaged log, G2
+ * (src/engine/paxos/repair.c, src/engine/wal/damage.c), E5, A2 and A8 over a damaged log, G2
  * for a tail that rots, and the rules of m1_core.pml below them.
  * Properties: I11 and I21 (what was acked is never cut off, nor replaced by an older
  * version: it is held, or known to be lost), I2-I7, I9; with BOUND, nobody ever halts LOST
@@ -15,7 +15,7 @@
  *            nodes lost and nobody else has, nobody knows that it was not chosen.)
  *   BOUND=0  anything rots anywhere: correct service or a halt, nothing else
  *   CALM     nobody restarts without damage
- *   TAILS    the last block may be without a seal. The assumption of src/wal/README.md:
+ *   TAILS    the last block may be without a seal. The assumption of src/engine/wal/README.md:
  *            it rots only once a seal, a floor or the peers' memory of its number is
  *            there. Mutant 14 shows that safety rests on it.
  *

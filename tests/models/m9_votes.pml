@@ -1,7 +1,7 @@
 /*
  * m9_votes.pml - a follower decides with its leader's vote, and reads hear each holder.
  *
- * Rules: A12 and R9 as built (src/paxos/votes.c, reads.c), with R1, R2, R7 and R8.
+ * Rules: A12 and R9 as built (src/engine/paxos/votes.c, reads.c), with R1, R2, R7 and R8.
  * Properties: I13, a read's slot >= every slot that any node knew as decided when the read began,
  *   and so every slot that an earlier read has shown. I9, a decided slot is on two disks under one
  *   ballot. I3, the next leader has it. A read's slot is decided, so the wait to apply it ends.

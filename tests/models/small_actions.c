@@ -1,6 +1,6 @@
 #include "models/small_world.h"
 
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 
 #include "base/check.h"
 

@@ -1,7 +1,7 @@
 #include "monitor/replay.h"
 
 #include "base/check.h"
-#include "node/running/step_trace.h"
+#include "node/run/step_trace.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -52,7 +52,7 @@ struct paxos_digest storage_chain_at(const struct storage *storage, cs_slot slot
 }
 
 /*
- * As the log does (src/wal/open.c): a lost slot is below the core's memory if the slot
+ * As the log does (src/engine/wal/open.c): a lost slot is below the core's memory if the slot
  * behind it is decided too; else the core takes less for decided.
  */
 static cs_slot known_decided(const struct storage *storage)

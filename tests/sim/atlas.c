@@ -5,7 +5,7 @@
  */
 #include "sim/world.h"
 
-#include "wal/record.h"
+#include "engine/wal/record.h"
 
 #include <string.h>
 

@@ -1,11 +1,11 @@
 #include "sim/connections.h"
 
 #include "base/extremes.h"
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 enum {
     RETRANSMIT_MS = 200, // Linux's shortest timeout; it doubles with each attempt
-    // As in src/peers/dealer.c.
+    // As in src/net/peers/dealer.c.
     UNACKED_MS = 1500,
     CONNECT_MS = 1000,
     RECONNECT_MS = 20,

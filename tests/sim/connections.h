@@ -1,6 +1,6 @@
 /*
- * connections.h - the machines' frames travel as a server's do (src/peers/README.md). Each pair has
- * two TCP connections in each direction. A connection keeps its order, and retransmits across a
+ * connections.h - the machines' frames travel as a server's do (src/net/peers/README.md). Each pair
+ * has two TCP connections in each direction. A connection keeps its order, and retransmits across a
  * short outage. After 1.5 s without an acknowledgement it closes, and loses its frames. Further
  * frames are dropped until it has reconnected.
  *

@@ -10,11 +10,11 @@
  */
 #include "sim/world.h"
 
-#include "wal/block.h"
-#include "wal/record.h"
-#include "wal/segment.h"
-#include "wal/snapshot_files.h"
-#include "wal/superblock.h"
+#include "engine/wal/block.h"
+#include "engine/wal/record.h"
+#include "engine/wal/segment.h"
+#include "engine/wal/snapshot_files.h"
+#include "engine/wal/superblock.h"
 
 #include "base/check.h"
 

@@ -2,8 +2,8 @@
 
 #include "sim/world.h"
 
+#include "protocol/wire/client_response.h"
 #include "sim/forms.h"
-#include "wire/client_response.h"
 
 static const char *text_of(const struct cs_buffer *text)
 {

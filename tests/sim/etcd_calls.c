@@ -3,7 +3,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
 
 #include "sim/world.h"
 
+#include "protocol/wire/client_response.h"
 #include "sim/forms.h"
-#include "wire/client_response.h"
 
 enum { SLOW_PERMILLE = 200 }; // of the events
 

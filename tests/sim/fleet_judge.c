@@ -6,7 +6,7 @@
 #include "sim/server.h"
 
 #include "base/extremes.h"
-#include "paxos/timers.h"
+#include "engine/paxos/timers.h"
 
 enum { PAUSE_ROUNDS = 4 }; // the longest that a change without faults may delay a request
 

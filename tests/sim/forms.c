@@ -1,8 +1,8 @@
 #include "sim/forms.h"
 
-#include "kv/history/history.h"
-#include "wire/branches.h"
-#include "wire/client_response.h"
+#include "engine/kv/history/history.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 
 uint64_t forms_flags(bool keeps_life_and_owner)
 {

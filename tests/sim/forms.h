@@ -1,13 +1,13 @@
 /*
  * forms.h - requests on several keys and lists as bytes, for files that know operations of the
- * simulator: wire/branches.h has another struct of that name.
+ * simulator: protocol/wire/branches.h has another struct of that name.
  *
  * Thread: any.
  */
 #ifndef CONSENS_TESTS_SIM_FORMS_H
 #define CONSENS_TESTS_SIM_FORMS_H
 
-#include "kv/kv.h"
+#include "engine/kv/kv.h"
 
 /*
  * A txn: the put of `command`, with its condition and fence, and a put of the same value to another
@@ -26,7 +26,7 @@ void forms_pack_seat(struct cs_buffer *out,
 uint64_t forms_flags(bool keeps_life_and_owner);
 
 /*
- * The oldest revision to watch from, or to read at. kv/history/history.h has another struct
+ * The oldest revision to watch from, or to read at. engine/kv/history/history.h has another struct
  * history.
  */
 uint64_t forms_oldest_revision(const struct kv *kv, bool needs_old_values);

@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "base/extremes.h"
-#include "paxos/member.h"
-#include "wire/client_response.h"
+#include "engine/paxos/member.h"
+#include "protocol/wire/client_response.h"
 
 enum {
     TTL_MS = 10000,

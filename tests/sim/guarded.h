@@ -6,7 +6,7 @@
 #ifndef CONSENS_TESTS_SIM_GUARDED_H
 #define CONSENS_TESTS_SIM_GUARDED_H
 
-#include "api/txn.h"
+#include "protocol/api/txn.h"
 
 enum { GUARDED_MAX = 8 }; // branches, conditions and operations
 

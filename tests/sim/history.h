@@ -6,8 +6,8 @@
 #ifndef CONSENS_TESTS_SIM_HISTORY_H
 #define CONSENS_TESTS_SIM_HISTORY_H
 
-#include "api/request.h"
 #include "lincheck/lincheck.h"
+#include "protocol/api/request.h"
 #include "sim/options.h"
 #include "sim/sessions.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "kv/records/record.h"
-#include "node/starting/history_file.h"
-#include "node/starting/state_file.h"
+#include "engine/kv/records/record.h"
+#include "node/start/history_file.h"
+#include "node/start/state_file.h"
 
 #include <stdlib.h>
 

@@ -7,8 +7,8 @@
 #define CONSENS_TESTS_SIM_KEEPING_H
 
 #include "base/bytes.h"
-#include "kv/kv.h"
-#include "snapshot/worker.h"
+#include "engine/kv/kv.h"
+#include "engine/snapshot/worker.h"
 
 struct node;
 struct world;

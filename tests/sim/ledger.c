@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/level.h"
-#include "wal/record.h"
+#include "engine/wal/record.h"
 
 struct logged_entry {
     struct paxos_entry entry;

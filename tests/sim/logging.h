@@ -7,7 +7,7 @@
 #define CONSENS_TESTS_SIM_LOGGING_H
 
 #include "base/bytes.h"
-#include "wal/wal.h"
+#include "engine/wal/wal.h"
 
 struct node;
 struct world;

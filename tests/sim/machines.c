@@ -1,10 +1,10 @@
 #include "sim/machines.h"
 
 #include "base/check.h"
-#include "kv/records/record.h"
-#include "node/starting/state_file.h"
-#include "replica/origin.h"
-#include "wal/small_files.h"
+#include "engine/kv/records/record.h"
+#include "engine/replica/origin.h"
+#include "engine/wal/small_files.h"
+#include "node/start/state_file.h"
 
 #include <stdio.h>
 

@@ -2,9 +2,9 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 #include "sim/guarded.h"
-#include "wire/branches.h"
-#include "wire/client_response.h"
 
 #include <stdlib.h>
 

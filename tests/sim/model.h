@@ -1,6 +1,6 @@
 /*
  * model.h - a reference state machine for a few fixed keys and leases. It shares no logic with
- * src/kv: a state is an array, and every range is a loop over it.
+ * src/engine/kv: a state is an array, and every range is a loop over it.
  *
  * The model and the real response both describe a result as text; the texts must be equal.
  *
@@ -9,8 +9,8 @@
 #ifndef CONSENS_TESTS_SIM_MODEL_H
 #define CONSENS_TESTS_SIM_MODEL_H
 
-#include "api/response.h"
-#include "api/txn.h"
+#include "protocol/api/response.h"
+#include "protocol/api/txn.h"
 
 enum {
     MODEL_PLAIN_KEYS = 4,           // those of clients.c

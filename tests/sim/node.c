@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "base/level.h"
-#include "replica/origin.h"
-#include "wal/record.h"
+#include "engine/replica/origin.h"
+#include "engine/wal/record.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
-#include "wal/segment.h"
+#include "engine/wal/segment.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #ifndef CONSENS_TESTS_SIM_OPERATORS_H
 #define CONSENS_TESTS_SIM_OPERATORS_H
 
-#include "wal/wal.h"
+#include "engine/wal/wal.h"
 
 struct image;
 struct node;

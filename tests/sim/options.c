@@ -2,9 +2,9 @@
 
 #include "sim/world.h"
 
+#include "protocol/wire/client_request.h"
 #include "sim/forms.h"
 #include "support/kv_next.h"
-#include "wire/client_request.h"
 
 #include <stdio.h>
 

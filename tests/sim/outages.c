@@ -8,7 +8,7 @@
 #include "sim/go_clients.h"
 
 #include "base/check.h"
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 #include <stdlib.h>
 

@@ -4,8 +4,8 @@
  */
 #include "sim/world.h"
 
-#include "wal/record.h"
-#include "wal/snapshot_files.h"
+#include "engine/wal/record.h"
+#include "engine/wal/snapshot_files.h"
 
 enum {
     NOTED_WITHIN_MS = 11 * 1000, // G3: each 10 s, with the next tick

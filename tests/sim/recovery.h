@@ -7,7 +7,7 @@
 #ifndef CONSENS_TESTS_SIM_RECOVERY_H
 #define CONSENS_TESTS_SIM_RECOVERY_H
 
-#include "wal/wal.h"
+#include "engine/wal/wal.h"
 
 struct node;
 struct world;

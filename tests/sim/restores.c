@@ -6,12 +6,12 @@
 #include "sim/restores.h"
 
 #include "base/check.h"
-#include "kv/records/record.h"
-#include "node/starting/offline_replay.h"
-#include "node/starting/restore.h"
-#include "node/starting/state_file.h"
-#include "replica/origin.h"
-#include "service/members/advice.h"
+#include "engine/kv/records/record.h"
+#include "engine/replica/origin.h"
+#include "engine/service/members/advice.h"
+#include "node/start/offline_replay.h"
+#include "node/start/restore.h"
+#include "node/start/state_file.h"
 #include "sim/machines.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "sim/server.h"
 
-#include "paxos/timers.h"
+#include "engine/paxos/timers.h"
 #include "sim/machines.h"
 
 enum { SEGMENT_BYTES = 4 * 1024 * 1024 }; // half of it holds the whole log of a seed

@@ -1,5 +1,5 @@
 /*
- * server.h - the sizes and timers of a server with default settings (src/node/starting/boot.c).
+ * server.h - the sizes and timers of a server with default settings (src/node/start/boot.c).
  * Times are judged only in worlds that have them.
  *
  * Thread: any.

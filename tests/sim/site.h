@@ -7,8 +7,8 @@
 #ifndef CONSENS_TESTS_SIM_SITE_H
 #define CONSENS_TESTS_SIM_SITE_H
 
-#include "node/starting/disk_facts.h"
-#include "node/starting/offline_replay.h"
+#include "node/start/disk_facts.h"
+#include "node/start/offline_replay.h"
 #include "sim/machines.h"
 
 enum {

@@ -1,15 +1,15 @@
 #include "sim/site_etcd.h"
 
 #include "base/check.h"
-#include "datadir/notes.h"
-#include "datadir/replace.h"
-#include "kv/records/import.h"
-#include "node/running/members_writer.h"
-#include "node/starting/restore.h"
-#include "node/starting/state_file.h"
-#include "node/swap/takeover_rank.h"
-#include "paxos/member.h"
-#include "wal/restored.h"
+#include "engine/kv/records/import.h"
+#include "engine/paxos/member.h"
+#include "engine/wal/restored.h"
+#include "node/datadir/notes.h"
+#include "node/datadir/replace.h"
+#include "node/run/members_writer.h"
+#include "node/start/restore.h"
+#include "node/start/state_file.h"
+#include "node/takeover/takeover_rank.h"
 
 #include <stdio.h>
 

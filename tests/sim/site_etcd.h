@@ -7,7 +7,7 @@
 #ifndef CONSENS_TESTS_SIM_SITE_ETCD_H
 #define CONSENS_TESTS_SIM_SITE_ETCD_H
 
-#include "node/swap/takeover.h"
+#include "node/takeover/takeover.h"
 #include "sim/site.h"
 
 #define SITE_WRONG_KEY "wrong" // only a corrupt state has it
@@ -49,7 +49,10 @@ void site_etcd_write(struct site *site);
 /* Commits new members and alarms on all that run. False: they are no quorum. */
 bool site_etcd_change(struct site *site, uint32_t members, uint32_t marked);
 
-/* ---- the takeover, in the order of node/swap/takeover.c and node/swap/takeover_import.c ---- */
+/*
+ * ---- the takeover, in the order of node/takeover/takeover.c and node/takeover/takeover_import.c
+ * ----
+ */
 
 /* Begins a process: puts the members into its settings. False: it refuses. */
 bool site_etcd_choose(struct site *site, struct site_server *server);

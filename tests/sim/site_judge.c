@@ -6,9 +6,9 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
-#include "datadir/replace.h"
-#include "paxos/member.h"
-#include "replica/origin.h"
+#include "engine/paxos/member.h"
+#include "engine/replica/origin.h"
+#include "node/datadir/replace.h"
 
 #include <stdio.h>
 

@@ -5,8 +5,8 @@
 #include "sim/site.h"
 
 #include "base/check.h"
-#include "datadir/notes.h"
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
+#include "node/datadir/notes.h"
 
 #include <stdio.h>
 

@@ -1,19 +1,19 @@
 /*
- * site_process.c - takes a machine through the phases of start/table.h, in the order of
- * node/starting/starting.c. The facts, the decision and the replacement of files are the product's.
+ * site_process.c - takes a machine through the phases of node/start/decision/table.h, in the order
+ * of node/start/starting.c. The facts, the decision and the replacement of files are the product's.
  */
 #include "sim/site.h"
 
 #include "base/check.h"
-#include "datadir/notes.h"
-#include "datadir/replace.h"
-#include "node/running/members_writer.h"
-#include "node/starting/recover.h"
-#include "node/starting/restore.h"
-#include "node/starting/state_file.h"
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
+#include "engine/wal/restored.h"
+#include "node/datadir/notes.h"
+#include "node/datadir/replace.h"
+#include "node/run/members_writer.h"
+#include "node/start/recover.h"
+#include "node/start/restore.h"
+#include "node/start/state_file.h"
 #include "sim/site_etcd.h"
-#include "wal/restored.h"
 
 #include <stdio.h>
 
@@ -292,7 +292,7 @@ static bool take_seat(struct site *site,
     return !server->has_exited;
 }
 
-/* As create_replica() in node/starting/boot.c. */
+/* As create_replica() in node/start/boot.c. */
 static void
 run(struct site *site, struct site_server *server, const struct wal_recovery *recovery)
 {
@@ -405,7 +405,7 @@ static void end_run(struct site_server *server, bool is_again)
     machine_stop(server->machine, is_again ? 0 : NEVER);
 }
 
-/* As halt() in node/running/engine.c. */
+/* As halt() in node/run/engine.c. */
 static void halt(struct site *site, struct site_server *server, uint32_t reason)
 {
     const struct files *files = &server->machine->files;

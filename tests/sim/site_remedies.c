@@ -1,7 +1,7 @@
 /* site_remedies.c - the operator brings all nodes into one cluster that serves. */
 #include "sim/site.h"
 
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_serving)
 {

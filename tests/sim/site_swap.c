@@ -4,7 +4,7 @@
  */
 #include "sim/site_etcd.h"
 
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 enum { ACTIONS = 5, REMEDIES = 14, FORMING_TURNS = 2000 };
 

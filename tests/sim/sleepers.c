@@ -1,7 +1,7 @@
 #include "sim/sleepers.h"
 
-#include "kv/pace.h"
-#include "service/state.h"
+#include "engine/kv/pace.h"
+#include "engine/service/state.h"
 
 bool sleepers_has_any(const struct service *service)
 {

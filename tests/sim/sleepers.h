@@ -7,7 +7,7 @@
 #ifndef CONSENS_TESTS_SIM_SLEEPERS_H
 #define CONSENS_TESTS_SIM_SLEEPERS_H
 
-#include "service/service.h"
+#include "engine/service/service.h"
 
 /* True if the conditions of a held write hold, and nothing under way will wake it. */
 bool sleepers_has_any(const struct service *service);

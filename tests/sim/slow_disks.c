@@ -8,7 +8,7 @@
 #include "sim/slow_log.h"
 
 #include "base/check.h"
-#include "paxos/sync_times.h"
+#include "engine/paxos/sync_times.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "sim/slow_log.h"
 
 #include "base/check.h"
-#include "wal/thread.h"
+#include "engine/wal/thread.h"
 
 static struct files plain; // the calls are the same for all simulated disks
 static uint32_t sync_count;

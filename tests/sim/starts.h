@@ -1,5 +1,6 @@
 /*
- * starts.h - a seed in which nodes start through src/start and src/datadir (C11, Z10 to Z17).
+ * starts.h - a seed in which nodes start through src/node/start/decision and src/node/datadir (C11,
+ * Z10 to Z17).
  *
  * Thread: any one at a time.
  */

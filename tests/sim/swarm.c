@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits.h"
-#include "paxos/timers.h"
-#include "wal/thread.h"
+#include "engine/paxos/timers.h"
+#include "engine/wal/thread.h"
 
 enum { SERVER_PERMILLE = 600 };
 enum { BEYOND_PERMILLE = 50, DAMAGE_PERMILLE = 200, TROUBLE_PERMILLE = 250 };

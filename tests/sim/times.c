@@ -3,7 +3,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
-#include "paxos/log_time.h"
+#include "engine/paxos/log_time.h"
 #include "support/kv_next.h"
 
 #include <stdlib.h>

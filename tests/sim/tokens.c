@@ -6,7 +6,7 @@
 
 #include "sim/world.h"
 
-#include "wire/user.h"
+#include "protocol/wire/user.h"
 
 #include <stdio.h>
 

@@ -9,7 +9,7 @@
 #ifndef CONSENS_TESTS_SIM_TOKENS_H
 #define CONSENS_TESTS_SIM_TOKENS_H
 
-#include "api/response.h"
+#include "protocol/api/response.h"
 
 enum {
     TOKENS_MAX = 64,

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/extremes.h"
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 #include <stdio.h>
 #include <stdlib.h>

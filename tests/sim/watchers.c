@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "service/watch/admission.h"
+#include "engine/service/watch/admission.h"
 #include "sim/forms.h"
 #include "support/kv_next.h"
 

@@ -5,9 +5,9 @@
 #include "sim/machines.h"
 
 #include "base/check.h"
+#include "engine/wal/small_files.h"
 #include "support/address_book.h"
 #include "support/message_names.h"
-#include "wal/small_files.h"
 
 #include <stdio.h>
 #include <stdlib.h>

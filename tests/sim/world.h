@@ -33,9 +33,12 @@
 #define CONSENS_TESTS_SIM_WORLD_H
 
 #include "base/bytes.h"
+#include "engine/service/reports/health.h"
+#include "engine/wal/superblock.h"
+#include "engine/wal/wal.h"
 #include "lincheck/lincheck.h"
 #include "monitor/monitor.h"
-#include "service/reports/health.h"
+#include "protocol/wire/peer_message.h"
 #include "sim/atlas.h"
 #include "sim/etcd.h"
 #include "sim/events.h"
@@ -56,9 +59,6 @@
 #include "sim/variant.h"
 #include "sim/watchers.h"
 #include "support/disk.h"
-#include "wal/superblock.h"
-#include "wal/wal.h"
-#include "wire/peer_message.h"
 
 enum {
     NODES_MAX = 5,

@@ -5,7 +5,7 @@
 #define CONSENS_TESTS_SUPPORT_ADDRESS_BOOK_H
 
 #include "base/check.h"
-#include "wire/member_info.h"
+#include "protocol/wire/member_info.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
  * adopt.h - carries out paxos_fate_of_log() on a log that exists only in memory. A node does the
- * same to its files (wal/open.c).
+ * same to its files (engine/wal/open.c).
  *
  * Thread: the test's.
  */

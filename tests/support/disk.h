@@ -26,7 +26,7 @@
 #ifndef CONSENS_TESTS_SUPPORT_DISK_H
 #define CONSENS_TESTS_SUPPORT_DISK_H
 
-#include "fs/files.h"
+#include "base/fs/files.h"
 
 enum { SIM_DISK_SECTOR_BYTES = 512 };
 

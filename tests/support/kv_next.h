@@ -4,7 +4,7 @@
 #ifndef CONSENS_TESTS_SUPPORT_KV_NEXT_H
 #define CONSENS_TESTS_SUPPORT_KV_NEXT_H
 
-#include "kv/kv.h"
+#include "engine/kv/kv.h"
 
 struct kv_next_search {
     struct cs_view after;

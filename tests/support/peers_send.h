@@ -4,7 +4,7 @@
 #ifndef CONSENS_TESTS_SUPPORT_PEERS_SEND_H
 #define CONSENS_TESTS_SUPPORT_PEERS_SEND_H
 
-#include "peers/peers.h"
+#include "net/peers/peers.h"
 
 static inline void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
 {

@@ -8,7 +8,7 @@
 #ifndef CONSENS_TESTS_SUPPORT_TWIN_H
 #define CONSENS_TESTS_SUPPORT_TWIN_H
 
-#include "wal/wal.h"
+#include "engine/wal/wal.h"
 
 enum {
     TWIN_SLOTS_MAX = 4096,

@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 #include "base/error.h"
-#include "wal/record.h"
-#include "wal/segment.h"
-#include "wal/wal.h"
+#include "engine/wal/record.h"
+#include "engine/wal/segment.h"
+#include "engine/wal/wal.h"
 
 #include <string.h>
 

@@ -87,10 +87,10 @@ is "curl takes the node for a proxy" 2 "$(curl -s --noproxy '' -x "$u" http://na
 is "a page of another site writes" 403 "$(code -XPUT -H 'Host: site.test' -H 'Origin: http://site.test' "$u/zero" -d 3)"
 
 # The web page.
-for file in "$here"/../../src/ui/*.{html,css,js,svg}; do
+for file in "$here"/../../src/front/ui/*.{html,css,js,svg}; do
     curl -s "$u/-/ui/${file##*/}" | cmp - "$file"
 done >"$work/differences" 2>&1
-is "its files are those of src/ui" "" "$(cat "$work/differences")"
+is "its files are those of src/front/ui" "" "$(cat "$work/differences")"
 is "a browser is led there" "200 $u/-/ui/ text/html; charset=utf-8" "$(curl -sL -o /dev/null \
     -H 'Sec-Fetch-Mode: navigate' -w '%{http_code} %{url_effective} %{content_type}' "$u/")"
 like "curl still gets the list" '^/zero$' "$(curl -s "$u/")"

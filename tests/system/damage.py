@@ -15,7 +15,7 @@ PAGE = 4096
 
 def blocks(data):
     """(offset, bytes, first slot, last slot) of each block; first 0: it writes none. Format:
-    src/wal/block.c."""
+    src/engine/wal/block.c."""
     at = PAGE
     while at + PAGE <= len(data):
         if data[at : at + 8] != b"CNSBLOCK":  # not written yet, or spoiled there before

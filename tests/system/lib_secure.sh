@@ -13,7 +13,7 @@ secure_init() { # number of nodes
     root_token=$(root_token_of "$(grep -v '^#' "$work/secret")")
 }
 
-# root_token_of SECRET: computed without consens, as crypto/secret.h defines it.
+# root_token_of SECRET: computed without consens, as net/crypto/secret.h defines it.
 root_token_of() {
     /usr/bin/python3 - "$1" <<'PYTHON'
 import hmac, sys, zmq

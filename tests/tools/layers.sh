@@ -70,8 +70,8 @@ FNR == 1 {
     sub(/>.*/, ">", target)
     if (target ~ /^<consens\//) {
         other = target
-        sub(/^<consens\//, "", other)
-        sub(/\..*/, "", other)    # <consens/paxos.h> is the public face of src/paxos
+        sub(/^<consens/, "include", other)
+        sub(/\..*/, "", other)    # <consens/paxos.h> -> include/paxos
         if (other != folder && !((folder, other) in may)) {
             breaks(target)
         }

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# purity.sh OBJECT...: the objects of src/paxos may call each other, mem* and the CHECK handler.
+# purity.sh OBJECT...: the objects of src/engine/paxos may call each other, mem* and the CHECK handler.
 # Anything else (a clock, malloc, a socket, printf) is named with the object that wants it.
 set -u
 if [ $# -eq 0 ]; then
-    echo "purity.sh: no objects of src/paxos" >&2
+    echo "purity.sh: no objects of src/engine/paxos" >&2
     exit 1
 fi
 nm -A --format=sysv "$@" | awk -F '|' '

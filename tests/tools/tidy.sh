@@ -104,7 +104,7 @@ if search '^ *(is|like) [^;]*\$\((?!\()[^;]*\)[^;()]*" [^;()]*\$\?' --include=*.
     echo 'save $? before a command substitution overwrites it'
     bad=1
 fi
-known=$(sed -nE 's/^(### |\| \*\*)([A-Z][A-Z0-9_]+)(:|\*\*).*/\2/p' $rules src/*/rules.md src/paxos/membership.md)
+known=$(sed -nE 's/^(### |\| \*\*)([A-Z][A-Z0-9_]+)(:|\*\*).*/\2/p' $rules src/*/rules.md src/*/*/rules.md src/*/*/*/rules.md src/engine/paxos/membership.md)
 letters=$(grep -oE '^[A-Z][0-9]' <<<"$known" | cut -c 1 | sort -u | tr -d '\n')
 words='C11 C23 C99 P50 P90 P99 U32 U64 X11 X86 Z0 Z85' # no rules
 documents='PAXOS|PRODUCT|DESIGN|TESTING|IDENTITY|STYLE|BENCH|FACTS'

@@ -1,4 +1,4 @@
-// The rules for src/ui, tests/ui and config/examples. Paths are relative to the root of the repository.
+// The rules for src/front/ui, tests/ui and config/examples. Paths are relative to the root of the repository.
 import { load } from './modules.mjs';
 
 const globals = load('globals');
@@ -24,7 +24,7 @@ export default [
         },
     },
     {
-        files: ['src/ui/*.js'],
+        files: ['src/front/ui/*.js'],
         rules: {
             'no-script-url': 'error',
             'no-restricted-properties': ['error',

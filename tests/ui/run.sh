@@ -9,7 +9,7 @@ files=("${@:2}")
 case ${1:-} in
 tsc) exec "$bin/../typescript-7/bin/tsc" --project tests/ui/tsconfig.json ;;
 eslint)
-    [ ${#files[@]} -gt 0 ] || files=(src/ui tests/ui config/examples/javascript)
+    [ ${#files[@]} -gt 0 ] || files=(src/front/ui tests/ui config/examples/javascript)
     exec "$bin/eslint" --config tests/ui/eslint.config.mjs --max-warnings 0 "${files[@]}"
     ;;
 openapi) exec node tests/ui/validate_openapi.mjs ;;

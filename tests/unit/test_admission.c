@@ -1,11 +1,11 @@
 // When a watch begins and ends, and the changes that `every` gets (K9).
-#include "service/watch/admission.h"
+#include "engine/service/watch/admission.h"
 
-#include "kv/pace.h"
-#include "kv/state.h"
-#include "replica/internal.h"
-#include "service/members/unavailability.h"
-#include "service/watch/chains.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/members/unavailability.h"
+#include "engine/service/watch/chains.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 

@@ -1,4 +1,4 @@
-#include "api/options.h"
+#include "protocol/api/options.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 // The rule for a prefix that deletes, reverts or grants.
-#include "api/prefix.h"
+#include "protocol/api/prefix.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "api/token.h"
+#include "protocol/api/token.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

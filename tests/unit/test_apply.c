@@ -1,11 +1,11 @@
 /* A turn ends after an amount of work (Q1): slots, large removals (Q2) and reads go on later. */
 
 #include "base/work.h"
-#include "kv/pace.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/kv/pace.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
+#include "protocol/wire/branches.h"
 #include "unit/support/nodes.h"
-#include "wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /*
  * Snapshots for clients: how new they are, and how long the node keeps them.
  */
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
+#include "engine/wal/snapshot_files.h"
 #include "unit/support/nodes.h"
-#include "wal/snapshot_files.h"
 
 #include <errno.h>
 #include <setjmp.h>

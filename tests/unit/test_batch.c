@@ -1,7 +1,7 @@
 /*
  * Waiting writes and their packing: first in first out, within the limits, nothing lost.
  */
-#include "replica/write_queue.h"
+#include "engine/replica/write_queue.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

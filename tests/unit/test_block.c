@@ -1,8 +1,8 @@
 /* Blocks and records as bytes: what is packed is unpacked; anything else is refused. */
-#include "wal/block.h"
-#include "wal/record.h"
-#include "wal/segment.h"
-#include "wal/wal.h"
+#include "engine/wal/block.h"
+#include "engine/wal/record.h"
+#include "engine/wal/segment.h"
+#include "engine/wal/wal.h"
 
 #include "support/twin.h"
 

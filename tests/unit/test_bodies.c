@@ -2,11 +2,11 @@
  * Payloads by (slot, digest): what was taken is there until base passes it, and memory
  * stays bounded.
  */
-#include "replica/payloads.h"
+#include "engine/replica/payloads.h"
 
 #include "base/limits.h"
-#include "limits/memory.h"
-#include "wal/queued.h"
+#include "base/limits/memory.h"
+#include "engine/wal/queued.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * From a log to a replica (node/boot.h), on a simulated disk: what the disk does between
  * the log's opening and its replay.
  */
-#include "node/starting/boot.h"
+#include "node/start/boot.h"
 
 #include "support/log_fixture.h"
 

@@ -1,7 +1,7 @@
 /* The arithmetic of S10: two snapshots and the log always fit on a node's own volume. */
 #include "base/limits.h"
-#include "replica/budget.h"
-#include "replica/inspect.h"
+#include "engine/replica/budget.h"
+#include "engine/replica/inspect.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,10 +2,10 @@
  * What changes of a node reach its log, with three replicas in one process and stderr in a
  * file.
  */
-#include "node/running/operator_log.h"
+#include "node/run/operator_log.h"
 
-#include "node/running/warning_log.h"
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
+#include "node/run/warning_log.h"
 #include "unit/support/nodes.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* Which node is wrong, if their states differ after the same slot (S8). */
-#include "replica/checkpoints.h"
+#include "engine/replica/checkpoints.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

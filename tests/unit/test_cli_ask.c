@@ -4,9 +4,9 @@
 #include "cli/remote/remote.h"
 
 #include "cli/cli.h"
+#include "protocol/wire/branches.h"
 #include "unit/support/fake_node.h"
 #include "unit/support/scratch.h"
-#include "wire/branches.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 #define _GNU_SOURCE // RTLD_NEXT
 #include "cli/cli.h"
 #include "config/settings.h"
-#include "crypto/secret.h"
+#include "net/crypto/secret.h"
 #include "unit/support/name_server.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* `consens lock` against a node of the test's, which may stop answering. */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 
-#include "api/lock.h"
 #include "base/clock.h"
 #include "cli/cli.h"
+#include "protocol/api/lock.h"
 #include "unit/support/fake_node.h"
 #include "unit/support/scratch.h"
 

@@ -1,9 +1,9 @@
 /* `consens token` and `consens whoami` against a node of the test's. */
 #include "base/text.h"
 #include "cli/cli.h"
+#include "protocol/wire/user.h"
 #include "unit/support/curve_node.h"
 #include "unit/support/scratch.h"
-#include "wire/user.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

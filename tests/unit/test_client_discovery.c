@@ -1,9 +1,9 @@
 /* A client with one given endpoint learns the others, and uses them only if they are members. */
 #include "base/clock.h"
 #include "client/client.h"
+#include "protocol/wire/endpoints.h"
 #include "unit/support/client_hand.h"
 #include "unit/support/fake_node.h"
-#include "wire/endpoints.h"
 
 #include <consens/client.h>
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* Requests that wait: a node holds them, and the client knows whether it still does. */
 #include "client/holds.h"
 
+#include "protocol/wire/slot_key.h"
 #include "unit/support/client_hand.h"
-#include "wire/slot_key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

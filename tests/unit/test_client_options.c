@@ -2,7 +2,7 @@
 #include "client/request.h"
 
 #include "base/limits.h"
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* A txn that is built of requests is what a node reads. */
 #include "client/request.h"
 
-#include "wire/txn.h"
+#include "protocol/wire/txn.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

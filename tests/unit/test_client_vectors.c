@@ -3,11 +3,11 @@
  * the bytes of the client protocol are, and what they mean here. Run in the project's
  * folder.
  */
-#include "wire/client_request.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 
 #include "base/limits.h"
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

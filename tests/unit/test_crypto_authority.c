@@ -1,4 +1,4 @@
-#include "crypto/authority.h"
+#include "net/crypto/authority.h"
 
 #include "base/hex.h"
 

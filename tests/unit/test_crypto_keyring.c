@@ -1,4 +1,4 @@
-#include "crypto/keyring.h"
+#include "net/crypto/keyring.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

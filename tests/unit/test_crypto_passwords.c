@@ -1,6 +1,6 @@
 /* bcrypt agrees with etcd's, and runs on a thread of its own. */
 // also under: tsan
-#include "crypto/passwords.h"
+#include "net/crypto/passwords.h"
 
 #include <poll.h>
 #include <setjmp.h>

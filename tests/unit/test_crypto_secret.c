@@ -1,4 +1,4 @@
-#include "crypto/secret.h"
+#include "net/crypto/secret.h"
 
 #include "base/hex.h"
 

@@ -1,5 +1,5 @@
 /* The order in which a node tries its secrets on a peer, and when it reports failures. */
-#include "peers/dialing.h"
+#include "net/peers/dialing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -7,8 +7,8 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "front/inproc/inproc.h"
-#include "node/running/engine.h"
-#include "node/starting/starting.h"
+#include "node/run/engine.h"
+#include "node/start/starting.h"
 #include "unit/support/held_port.h"
 
 #include <setjmp.h>

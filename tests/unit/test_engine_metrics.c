@@ -1,7 +1,7 @@
 // What an engine says of itself to Prometheus.
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 #include "front/zmq/router.h"
-#include "replica/internal.h"
-#include "service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* A start from a snapshot (node/boot.h), and from a directory that has lost its own. */
-#include "node/starting/boot.h"
+#include "node/start/boot.h"
 
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "snapshot/worker.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/snapshot/worker.h"
 #include "support/log_fixture.h"
 
 #include <setjmp.h>

@@ -1,13 +1,13 @@
 /*
- * Snapshots of the own state (replica/saves.c): when they are made, that they show one moment,
- * and when the log begins behind them.
+ * Snapshots of the own state (engine/replica/saves.c): when they are made, that they show one
+ * moment, and when the log begins behind them.
  */
-#include "kv/records/save.h"
-#include "limits/memory.h"
-#include "node/starting/state_file.h"
-#include "replica/internal.h"
+#include "base/limits/memory.h"
+#include "engine/kv/records/save.h"
+#include "engine/replica/internal.h"
+#include "engine/wal/snapshot_files.h"
+#include "node/start/state_file.h"
 #include "unit/support/nodes.h"
-#include "wal/snapshot_files.h"
 
 #include <errno.h>
 #include <setjmp.h>

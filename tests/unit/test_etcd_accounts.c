@@ -1,7 +1,7 @@
 /* etcd's Auth API: its messages and exact errors, and the rights that its other calls need. */
-#include "api/login.h"
-#include "api/token.h"
-#include "service/state.h"
+#include "engine/service/state.h"
+#include "protocol/api/login.h"
+#include "protocol/api/token.h"
 #include "unit/support/etcd_rig.h"
 
 #include <setjmp.h>

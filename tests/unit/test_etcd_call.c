@@ -1,11 +1,11 @@
 /* Calls of etcd's API: their credentials, errors and ends; leases, members and status. */
 #include "etcd/api/call.h"
-#include "wire/cluster.h"
+#include "protocol/wire/cluster.h"
 
-#include "crypto/secret.h"
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
+#include "net/crypto/secret.h"
+#include "protocol/wire/user.h"
 #include "unit/support/etcd_rig.h"
-#include "wire/user.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

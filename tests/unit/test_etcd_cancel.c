@@ -1,5 +1,5 @@
 /* A cancelled call's write is dropped while it waits where a later write can pass it (Q5). */
-#include "service/state.h"
+#include "engine/service/state.h"
 #include "unit/support/etcd_rig.h"
 
 #include <setjmp.h>

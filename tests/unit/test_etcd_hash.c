@@ -1,7 +1,7 @@
 /* HashKV and Hash: one digest for one revision. */
 #include "unit/support/etcd_rig.h"
 
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

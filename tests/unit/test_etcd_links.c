@@ -1,6 +1,6 @@
 /* The errors of a node without its leader are those after which Go's client takes the next (H4). */
+#include "engine/replica/inspect.h"
 #include "etcd/api/call.h"
-#include "replica/inspect.h"
 #include "unit/support/etcd_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Lasting calls of etcd's API at moments that tests/system/etcd/etcd_watch.py cannot choose. */
 #include "base/level.h"
-#include "limits/memory.h"
-#include "service/state.h"
+#include "base/limits/memory.h"
+#include "engine/service/state.h"
 #include "unit/support/etcd_rig.h"
 #include "unit/support/stalls.h"
 

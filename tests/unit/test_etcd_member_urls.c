@@ -2,7 +2,7 @@
 #include "etcd/api/member_urls.h"
 
 #include "config/members.h"
-#include "wire/announcement.h"
+#include "protocol/wire/announcement.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

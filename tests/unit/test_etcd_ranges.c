@@ -1,11 +1,11 @@
 /* etcd's ranges of several pages: measured, then sent in parts at one revision. */
 #include "unit/support/etcd_rig.h"
 
+#include "base/limits/memory.h"
+#include "engine/kv/kv.h"
 #include "etcd/api/call.h"
 #include "etcd/api/range_response.h"
 #include "front/zmq/internal.h"
-#include "kv/kv.h"
-#include "limits/memory.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,11 +1,11 @@
 /* Watchers that are served in the same turn, and share what is equal (K14, K15). */
-#include "kv/state.h"
-#include "limits/memory.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "base/limits/memory.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
+#include "protocol/wire/client_response.h"
+#include "protocol/wire/command.h"
 #include "unit/support/etcd_rig.h"
-#include "wire/client_response.h"
-#include "wire/command.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

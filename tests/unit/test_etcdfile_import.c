@@ -1,14 +1,14 @@
 /*
  * Reading etcd's files: what is carried over, what does not fit, and what is refused as damaged.
  */
+#include "engine/kv/auth/accounts.h"
+#include "engine/kv/etcd.h"
+#include "engine/snapshot/file.h"
 #include "etcd/file/import.h"
 #include "etcd/file/latest_rows.h"
 #include "etcd/file/layout.h"
-#include "kv/auth/accounts.h"
-#include "kv/etcd.h"
-#include "node/starting/restore.h"
-#include "node/starting/state_file.h"
-#include "snapshot/file.h"
+#include "node/start/restore.h"
+#include "node/start/state_file.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/protobuf.h"
 #include "unit/support/scratch.h"

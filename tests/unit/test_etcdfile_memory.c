@@ -3,7 +3,7 @@
  * argument is the size of the files in MB; `make check-release` passes 2000.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): wait4
-#include "node/starting/restore.h"
+#include "node/start/restore.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/scratch.h"
 

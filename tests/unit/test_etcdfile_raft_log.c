@@ -1,12 +1,12 @@
 /*
  * etcd's WAL: which damage is refused, the effects of its entries, and the members (C12).
  */
+#include "engine/kv/auth/accounts.h"
+#include "engine/kv/records/import.h"
+#include "engine/replica/origin.h"
 #include "etcd/file/import.h"
 #include "etcd/file/members.h"
-#include "kv/auth/accounts.h"
-#include "kv/records/import.h"
-#include "node/swap/takeover_log.h"
-#include "replica/origin.h"
+#include "node/takeover/takeover_log.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 

@@ -5,22 +5,22 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 #include "etcd/file/writer.h"
 
+#include "base/limits/memory.h"
+#include "engine/kv/etcd.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
+#include "engine/snapshot/file.h"
 #include "etcd/file/backup_totals.h"
 #include "etcd/file/import.h"
 #include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "etcd/file/snapshot.h"
-#include "kv/etcd.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
-#include "limits/memory.h"
-#include "snapshot/file.h"
+#include "protocol/wire/auth_change.h"
+#include "protocol/wire/user.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/draw.h"
 #include "unit/support/scratch.h"
-#include "wire/auth_change.h"
-#include "wire/user.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 // Prometheus's text format, byte for byte.
-#include "wire/exposition.h"
+#include "protocol/wire/exposition.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

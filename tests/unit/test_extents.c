@@ -1,5 +1,5 @@
 /* Where slots lie, against a twin that remembers a place for every single slot. */
-#include "wal/extents.h"
+#include "engine/wal/extents.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * Writes between nodes: taken at most once whatever the network does to a frame, and a
  * refusal only of what was certainly not proposed (I15).
  */
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* A thread observes its own syncs of a real directory. */
-#include "fs/syncs.h"
+#include "base/fs/syncs.h"
 
-#include "fs/files.h"
+#include "base/fs/files.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,8 +5,8 @@
 #include "etcd/api/status_pages.h"
 #include "etcd/gateway/gateway.h"
 
-#include "limits/memory.h"
-#include "net/refusal.h"
+#include "base/limits/memory.h"
+#include "net/http/refusal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 #include "etcd/gateway/probes.h"
 
 #include "base/text.h"
-#include "wire/cluster.h"
+#include "protocol/wire/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Writes that would take the state past the smallest limit among the nodes (S9). */
-#include "paxos/core.h"
-#include "replica/internal.h"
+#include "engine/paxos/core.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

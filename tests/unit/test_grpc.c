@@ -1,12 +1,12 @@
 // also under: tsan
 // The gRPC transport with a fake of etcd's calls. The test writes frames, and reads a transcript.
+#include "base/limits/descriptors.h"
 #include "etcd/grpc/grpc.h"
-#include "limits/descriptors.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "etcd/grpc/node_quotas.h"
-#include "net/h2_connection.h"
+#include "net/http/h2_connection.h"
 #include "unit/support/grpc_client.h"
 
 #include <poll.h>

@@ -2,7 +2,7 @@
 #include "unit/support/grpc_client.h"
 
 #include "base/log.h"
-#include "net/connection.h"
+#include "net/http/connection.h"
 
 static const uint8_t body[JSON_BODY_BYTES_MAX + 1];
 

@@ -2,7 +2,7 @@
  * Why a node halted, kept on a simulated disk: whole or not there at all, whenever the process
  * ends; and a file that cannot be read still says that it halted.
  */
-#include "wal/small_files.h"
+#include "engine/wal/small_files.h"
 
 #include "support/log_fixture.h"
 

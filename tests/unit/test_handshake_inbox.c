@@ -2,12 +2,12 @@
 /*
  * The inbox of a real ROUTER, against ZMTP written by hand and against libzmq's CURVE.
  */
-#include "handshake/inbox.h"
+#include "net/handshake/inbox.h"
 
 #include "base/clock.h"
 #include "base/curve.h"
 #include "base/socket.h"
-#include "overrides/seam.h"
+#include "net/overrides/seam.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "handshake/peer_tcp.h"
+#include "net/handshake/peer_tcp.h"
 
 #include <errno.h>
 #include <netinet/in.h>

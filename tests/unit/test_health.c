@@ -1,5 +1,5 @@
 /* /-/ready, failures_tolerated and warnings say what a request would meet (H1). */
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /*
  * The tree of numbers, also against a linear search.
  */
-#include "service/pending/number_tree.h"
+#include "engine/service/pending/number_tree.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

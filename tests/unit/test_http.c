@@ -1,4 +1,4 @@
-#include "net/http.h"
+#include "net/http/http.h"
 
 #include "base/clock.h"
 #include "unit/support/http_rig.h"

@@ -1,4 +1,4 @@
-#include "net/body.h"
+#include "net/http/body.h"
 
 #include "base/clock.h"
 #include "unit/support/http_rig.h"

@@ -1,6 +1,6 @@
 // Heads as civetweb leaves them. test_http_worker.c sends the odd ones through civetweb
 // itself.
-#include "net/parse.h"
+#include "net/http/parse.h"
 
 #include "front/rest/head.h"
 

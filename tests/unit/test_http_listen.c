@@ -1,5 +1,5 @@
 #include "config/settings.h"
-#include "net/listen.h"
+#include "net/http/listen.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

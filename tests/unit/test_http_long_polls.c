@@ -2,7 +2,7 @@
 // Requests that wait, on several workers.
 #include "base/clock.h"
 #include "base/limits.h"
-#include "net/server.h"
+#include "net/http/server.h"
 #include "unit/support/http_rig.h"
 
 #include <poll.h>

@@ -1,7 +1,7 @@
 // also under: tsan
 // One worker serves everybody, whatever some clients or the engine fail to do.
+#include "base/limits/memory.h"
 #include "front/rest/rest_session.h"
-#include "limits/memory.h"
 #include "unit/support/http_rig.h"
 
 #include <poll.h>

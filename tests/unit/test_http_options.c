@@ -1,9 +1,9 @@
 #include "front/rest/options.h"
 
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
-#include "api/request.h"
 #include "base/text.h"
+#include "protocol/api/request.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "net/parse.h"
+#include "net/http/parse.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 // Too few threads for the HTTP server: pthread_create() is ours, and fails when it is to.
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): RTLD_NEXT
-#include "net/http.h"
+#include "net/http/http.h"
 
 #include "front/rest/rest.h"
 #include "unit/support/few_threads.h"

@@ -1,8 +1,8 @@
 // also under: tsan
 // Streams of changes over HTTP, before an engine that tells what the test says.
-#include "limits/descriptors.h"
+#include "base/limits/descriptors.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/http_rig.h"
-#include "wire/client_response.h"
 
 #include <poll.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 // Writes, lists and txn: what they become for the engine, and what its replies become.
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/http_rig.h"
-#include "wire/branches.h"
-#include "wire/client_response.h"
 
 #include "base/level.h"
 

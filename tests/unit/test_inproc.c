@@ -6,9 +6,9 @@
 #include "front/inproc/inproc.h"
 
 #include "base/limits.h"
+#include "base/limits/memory.h"
 #include "front/zmq/router.h"
-#include "limits/memory.h"
-#include "wire/client_request.h"
+#include "protocol/wire/client_request.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Who learns of a change of a key: interests in it and in prefixes of it, in which order. */
-#include "service/pending/subscriptions.h"
+#include "engine/service/pending/subscriptions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,10 +3,10 @@
  * over 100,000 random operations, the digest computed anew from its definition, and
  * memory.
  */
-#include "kv/kv.h"
+#include "engine/kv/kv.h"
 
 #include "base/limits.h"
-#include "kv/memory/huge.h"
+#include "engine/kv/memory/huge.h"
 #include "support/kv_next.h"
 #include "unit/support/draw.h"
 

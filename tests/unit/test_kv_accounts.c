@@ -1,10 +1,10 @@
 /* Accounts in the state: their rights (U8), the check of writes (U9), limits and saved states. */
-#include "kv/auth/account_rights.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
-#include "wire/auth_change.h"
-#include "wire/branches.h"
+#include "engine/kv/auth/account_rights.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
+#include "protocol/wire/auth_change.h"
+#include "protocol/wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

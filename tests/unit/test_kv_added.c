@@ -1,9 +1,9 @@
 /* The names of the keys that the adds of one transaction make. */
-#include "kv/txn/sequential_keys.h"
+#include "engine/kv/txn/sequential_keys.h"
 
 #include "base/level.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/txn_rig.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* The grace after a lock was taken from its holder (K17). */
-#include "kv/kv.h"
+#include "engine/kv/kv.h"
 
-#include "api/lock.h"
-#include "wire/branches.h"
+#include "protocol/api/lock.h"
+#include "protocol/wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,8 @@
-/* The allocator of the data (kv/memory/cells.c): cells stay intact, and memory follows them. */
+/*
+ * The allocator of the data (engine/kv/memory/cells.c): cells stay intact, and memory follows them.
+ */
 #define _DEFAULT_SOURCE 1 // NOLINT: mincore
-#include "kv/memory/cells.h"
+#include "engine/kv/memory/cells.h"
 
 #include "unit/support/draw.h"
 

@@ -1,14 +1,14 @@
 /* Compaction (Q7): the memory follows the data, and nothing else shows that cells have moved. */
-#include "kv/memory/compact.h"
+#include "engine/kv/memory/compact.h"
 
 #include "base/work.h"
-#include "kv/etcd.h"
-#include "kv/pace.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
+#include "engine/kv/etcd.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
+#include "protocol/wire/slot_key.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
-#include "wire/slot_key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

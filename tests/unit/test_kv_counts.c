@@ -1,13 +1,13 @@
-/* Counts from the tree of keys (kv/store/item_tree.c) are exact, and cost no walk. */
-#include "kv/store/items.h"
+/* Counts from the tree of keys (engine/kv/store/item_tree.c) are exact, and cost no walk. */
+#include "engine/kv/store/items.h"
 
 #include "base/level.h"
 #include "base/work.h"
-#include "kv/pace.h"
-#include "kv/store/list_page.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/store/list_page.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

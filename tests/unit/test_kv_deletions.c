@@ -3,8 +3,8 @@
  * missing.
  */
 #include "base/limits.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

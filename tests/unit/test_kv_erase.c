@@ -1,13 +1,13 @@
 /* Erasing a key's old values (V8). */
 #include "base/level.h"
 #include "base/work.h"
-#include "kv/history/history_pack.h"
-#include "kv/pace.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
-#include "kv/store/list_page.h"
+#include "engine/kv/history/history_pack.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/store/list_page.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/cases_rig.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,14 +1,14 @@
 /* Leases (N1, N2), the compaction mark and the nodes' URLs (N3) in the state and in its records. */
-#include "kv/etcd.h"
+#include "engine/kv/etcd.h"
 
-#include "kv/pace.h"
-#include "kv/records/import.h"
-#include "kv/records/load.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "kv/store/urls.h"
-#include "wire/branches.h"
-#include "wire/user.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/records/import.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/store/urls.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/user.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
-#include "kv/etcd.h"
+#include "engine/kv/etcd.h"
 
-#include "kv/records/import.h"
+#include "engine/kv/records/import.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
-#include "kv/memory/fifo.h"
+#include "engine/kv/memory/fifo.h"
 
-#include "kv/memory/huge.h"
+#include "engine/kv/memory/huge.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

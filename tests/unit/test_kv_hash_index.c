@@ -1,10 +1,10 @@
 /*
- * The hash index (kv/store/hash_index.c) finds exactly its items while it grows and shrinks in
- * steps.
+ * The hash index (engine/kv/store/hash_index.c) finds exactly its items while it grows and shrinks
+ * in steps.
  */
-#include "kv/memory/huge.h"
-#include "kv/store/hash_index.h"
-#include "kv/store/items.h"
+#include "engine/kv/memory/huge.h"
+#include "engine/kv/store/hash_index.h"
+#include "engine/kv/store/items.h"
 
 #include "unit/support/draw.h"
 

@@ -1,15 +1,15 @@
 /* The history, and the pages that are read from it (V1, V2). */
-#include "kv/history/history.h"
+#include "engine/kv/history/history.h"
 
 #include "base/limits.h"
 #include "base/work.h"
-#include "kv/pace.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
-#include "kv/store/list_page.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/store/list_page.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Another thread touches the next huge page in advance (S13). */
 // also under: tsan
 #define _DEFAULT_SOURCE 1 // NOLINT: madvise, syscall
-#include "kv/memory/huge.h"
+#include "engine/kv/memory/huge.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -1,13 +1,13 @@
 /* The table of idempotency keys: its limits, and the keys that libconsens makes (X6). */
-#include "kv/store/idempotency.h"
+#include "engine/kv/store/idempotency.h"
 
 #include "base/level.h"
 #include "base/limits.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/slot_key.h"
 #include "unit/support/nodes.h"
-#include "wire/branches.h"
-#include "wire/slot_key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,10 +2,10 @@
  * Loading: records that are damaged, forged, cut off or of a later release are refused with
  * a sentence.
  */
-#include "kv/records/load.h"
+#include "engine/kv/records/load.h"
 
-#include "kv/records/record.h"
-#include "kv/records/save.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
 #include "unit/support/draw.h"
 
 #include <setjmp.h>

@@ -1,11 +1,11 @@
 /* Keys above 1,024 bytes in the state machine: their level, stored names, and limits (J5). */
 #include "base/level.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
-#include "kv/txn/refusal_reason.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/txn/refusal_reason.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/txn_rig.h"
-#include "wire/branches.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 /* Large removals in slices (Q2), and the work of changes. */
-#include "kv/pace.h"
+#include "engine/kv/pace.h"
 
 #include "base/limits.h"
 #include "base/work.h"
-#include "kv/records/load.h"
-#include "kv/records/save.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
 #include "support/kv_next.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"

@@ -1,11 +1,11 @@
 /* Reads, ranges and the newer options of transactions (J2-J4), from JSON to their results. */
-#include "kv/txn/reads.h"
+#include "engine/kv/txn/reads.h"
 
-#include "kv/pace.h"
+#include "engine/kv/pace.h"
+#include "protocol/wire/client_response.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/txn.h"
 #include "unit/support/cases_rig.h"
-#include "wire/client_response.h"
-#include "wire/in_json.h"
-#include "wire/txn.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

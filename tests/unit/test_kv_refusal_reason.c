@@ -1,10 +1,10 @@
 /* The course of a transaction: its branch, the cause of its refusal, and both in a replay. */
-#include "kv/txn/refusal_reason.h"
+#include "engine/kv/txn/refusal_reason.h"
 
 #include "base/level.h"
 #include "base/state_record.h"
-#include "kv/state.h"
-#include "kv/store/idempotency.h"
+#include "engine/kv/state.h"
+#include "engine/kv/store/idempotency.h"
 #include "unit/support/txn_rig.h"
 
 #include <setjmp.h>

@@ -3,13 +3,13 @@
  * example, then random ones while the state is saved and loaded. Each command goes through the
  * bytes of the log.
  */
-#include "kv/txn/txn.h"
+#include "engine/kv/txn/txn.h"
 
-#include "kv/records/load.h"
-#include "kv/records/save.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/save.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/draw.h"
-#include "wire/branches.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

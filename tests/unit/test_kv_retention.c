@@ -1,13 +1,13 @@
 /* How much the history holds, for how long, and what a page of the past costs (V1, V7). */
-#include "kv/history/history.h"
+#include "engine/kv/history/history.h"
 
 #include "base/limits.h"
 #include "base/work.h"
-#include "kv/memory/compact.h"
-#include "kv/store/list_page.h"
+#include "engine/kv/memory/compact.h"
+#include "engine/kv/store/list_page.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,10 +2,10 @@
  * Saving: random commands between the slices of a save. What is loaded afterwards must be a
  * copy that was kept at the beginning, and go on as the saved state went on.
  */
-#include "kv/records/save.h"
+#include "engine/kv/records/save.h"
 
-#include "kv/records/load.h"
-#include "kv/state.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/state.h"
 #include "support/kv_next.h"
 #include "unit/support/draw.h"
 #include "unit/support/same_response.h"

@@ -1,13 +1,13 @@
 /* What an undo does with each key, and what that costs (V9). commit() writes at the time 0. */
-#include "kv/undo/plan.h"
+#include "engine/kv/undo/plan.h"
 
 #include "base/text.h"
 #include "base/work.h"
-#include "kv/history/history.h"
+#include "engine/kv/history/history.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/txn.h"
 #include "unit/support/draw.h"
 #include "unit/support/txn_rig.h"
-#include "wire/branches.h"
-#include "wire/txn.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,16 +1,16 @@
 /* Users in the state: the table, revocation (U4), sessions and keys (U5), saved states (U6). */
-#include "kv/auth/users.h"
+#include "engine/kv/auth/users.h"
 
-#include "kv/records/load.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
-#include "node/starting/restore.h"
-#include "replica/internal.h"
-#include "service/access/new_users.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/access/new_users.h"
+#include "node/start/restore.h"
+#include "protocol/wire/slot_key.h"
+#include "protocol/wire/user.h"
 #include "unit/support/nodes.h"
-#include "wire/slot_key.h"
-#include "wire/user.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

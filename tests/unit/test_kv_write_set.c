@@ -1,7 +1,7 @@
 /* The writes of a branch (J1), against a comparison of every key with every operation. */
-#include "kv/txn/write_set.h"
+#include "engine/kv/txn/write_set.h"
 
-#include "kv/txn/operations.h"
+#include "engine/kv/txn/operations.h"
 #include "unit/support/draw.h"
 
 #include <setjmp.h>

@@ -1,10 +1,10 @@
 /* The cluster level (K3). A node stands for another release by the numbers of its heartbeats. */
 #include "cli/cli.h"
-#include "kv/state.h"
-#include "node/starting/state_file.h"
-#include "paxos/core.h"
-#include "replica/internal.h"
-#include "replica/slot.h"
+#include "engine/kv/state.h"
+#include "engine/paxos/core.h"
+#include "engine/replica/internal.h"
+#include "engine/replica/slot.h"
+#include "node/start/state_file.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "limits/descriptors.h"
+#include "base/limits/descriptors.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* The cache of encoded events: its keys, its bound and its place in the budget (K15). */
-#include "limits/memo.h"
-#include "limits/memory.h"
+#include "base/limits/memo.h"
+#include "base/limits/memory.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 // The shares of the memory budget.
-#include "limits/memory.h"
+#include "base/limits/memory.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

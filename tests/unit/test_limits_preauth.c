@@ -1,4 +1,4 @@
-#include "limits/preauth.h"
+#include "base/limits/preauth.h"
 
 #include <arpa/inet.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "limits/resources.h"
+#include "base/limits/resources.h"
 
 #include "base/limits.h"
 

@@ -1,9 +1,9 @@
 // also under: tsan
 #include "base/clock.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
-#include "limits/socket_memory.h"
-#include "overrides/seam.h"
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
+#include "base/limits/socket_memory.h"
+#include "net/overrides/seam.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -1,7 +1,7 @@
 /* Pages of keys, as a node gives them: prefixes, folders, limits, where the next page begins. */
 #include "unit/support/nodes.h"
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,8 +4,8 @@
  */
 #include "loadtest/drivers/message.h"
 
-#include "wire/client_request.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * Which records may follow which state; the same rules judge commits and what is found
  * on disk.
  */
-#include "wal/log_state.h"
+#include "engine/wal/log_state.h"
 
 #include "support/twin.h"
 

@@ -3,7 +3,7 @@
  * the state machine waits and the node votes.
  */
 #include "base/check.h"
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 // Two workers share one pool.
-#include "net/admission.h"
+#include "net/http/admission.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 // Issuing, loading and reloading certificates. The test passes the time.
-#include "net/certificates.h"
+#include "net/http/certificates.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "crypto/keyring.h"
-#include "net/pem.h"
+#include "net/crypto/keyring.h"
+#include "net/http/pem.h"
 #include "unit/support/scratch.h"
 #include "unit/support/tls_rig.h"
 

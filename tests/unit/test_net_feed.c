@@ -1,6 +1,6 @@
 // also under: tsan
 // One civetweb worker serves many clients. No byte of one may reach the request of another.
-#include "net/worker.h"
+#include "net/http/worker.h"
 #include "unit/support/http_rig.h"
 
 #include <setjmp.h>

@@ -1,12 +1,12 @@
 // also under: tsan
 // The listener's handshakes, with small limits. The test plays the workers.
-#include "net/handshakes.h"
+#include "net/http/handshakes.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "crypto/keyring.h"
-#include "net/listen.h"
-#include "net/listener.h"
+#include "net/crypto/keyring.h"
+#include "net/http/listen.h"
+#include "net/http/listener.h"
 #include "unit/support/scratch.h"
 #include "unit/support/taken.h"
 #include "unit/support/tls_rig.h"

@@ -1,4 +1,4 @@
-#include "net/host.h"
+#include "net/http/host.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

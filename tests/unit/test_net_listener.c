@@ -1,10 +1,10 @@
 // also under: tsan
 // The listener with small limits. The test plays the workers.
-#include "net/listener.h"
+#include "net/http/listener.h"
 
 #include "base/clock.h"
-#include "net/h2_connection.h"
-#include "net/listen.h"
+#include "net/http/h2_connection.h"
+#include "net/http/listen.h"
 #include "unit/support/taken.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "net/render.h"
+#include "net/http/render.h"
 
 #include "base/status.h"
 

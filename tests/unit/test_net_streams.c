@@ -1,9 +1,9 @@
 // also under: tsan
 // The life of a stream's descriptor. test_http_watch.c tests streams through the server.
-#include "net/streams.h"
+#include "net/http/streams.h"
 
-#include "limits/memory.h"
-#include "limits/starvation.h"
+#include "base/limits/memory.h"
+#include "base/limits/starvation.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,9 +4,9 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "base/text.h"
-#include "crypto/keyring.h"
-#include "net/refusal.h"
-#include "net/worker.h"
+#include "net/crypto/keyring.h"
+#include "net/http/refusal.h"
+#include "net/http/worker.h"
 #include "unit/support/scratch.h"
 #include "unit/support/tls_rig.h"
 

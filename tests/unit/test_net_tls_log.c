@@ -1,5 +1,5 @@
 // The rate limit of the log of failed handshakes. tests/system/http/https.sh checks the words.
-#include "net/tls_log.h"
+#include "net/http/tls_log.h"
 
 #include "unit/support/scratch.h"
 

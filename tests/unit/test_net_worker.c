@@ -1,7 +1,7 @@
 // also under: tsan
 // No job waits for a stranger, nor for all heavy jobs. The handler takes every path but /member
 // for a stranger's.
-#include "net/worker.h"
+#include "net/http/worker.h"
 
 #include "base/clock.h"
 #include "unit/support/http_rig.h"

@@ -3,9 +3,9 @@
  * away for a moment or walk through all of them.
  */
 #include "base/limits.h"
-#include "kv/state.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
-#include "node/starting/nearby_data.h"
+#include "node/start/nearby_data.h"
 
-#include "wal/superblock.h"
+#include "engine/wal/superblock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Frames pass between nodes unless both have a realm and the realms differ (G8). */
-#include "node/running/realm.h"
+#include "node/run/realm.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,11 +1,11 @@
 /*
  * etcd's directory: which files a takeover refuses (C12), and how it closes them to etcd (C13).
  */
-#include "datadir/notes.h"
 #include "etcd/file/layout.h"
-#include "node/swap/takeover.h"
-#include "node/swap/takeover_files.h"
-#include "peers/peer.h"
+#include "net/peers/peer.h"
+#include "node/datadir/notes.h"
+#include "node/takeover/takeover.h"
+#include "node/takeover/takeover_files.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 #include "unit/support/scratch.h"

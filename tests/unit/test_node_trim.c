@@ -1,5 +1,5 @@
 // When the heap is trimmed. tests/system/flood and 50_http.sh show that the memory is released.
-#include "node/running/trim.h"
+#include "node/run/trim.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

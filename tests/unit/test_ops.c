@@ -1,7 +1,7 @@
 /*
  * The table of operations: its numbers and words are promises.
  */
-#include "api/ops.h"
+#include "protocol/api/ops.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

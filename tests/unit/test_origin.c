@@ -1,7 +1,7 @@
 /*
  * Where the revisions and session numbers of a cluster that begins with a backup start (C10).
  */
-#include "replica/origin.h"
+#include "engine/replica/origin.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

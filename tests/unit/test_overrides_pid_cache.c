@@ -1,6 +1,6 @@
 // The program's getpid().
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall
-#include "overrides/pid_cache.h"
+#include "net/overrides/pid_cache.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

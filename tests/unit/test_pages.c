@@ -1,5 +1,5 @@
 /* Reads of a disk with bad sectors: one costs its page, any other error is an error. */
-#include "fs/pages.h"
+#include "base/fs/pages.h"
 
 #include "support/disk.h"
 

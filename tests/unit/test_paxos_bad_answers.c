@@ -2,7 +2,7 @@
  * What no sound peer answers: who wants to lead, prepares or leads drops it, or gives up,
  * before it can touch a log. Bytes of peers are not trusted.
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* What a node concludes about itself from the Configs of others (Z6, Z7, Z8). */
 #include "unit/support/changed.h"
 
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

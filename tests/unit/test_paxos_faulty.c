@@ -2,7 +2,7 @@
  * A node whose log has slots of unknown identity (P4, P5): what it says, who may lead, what
  * ends it, and how it takes a leader's log.
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/damaged.h"
 #include "unit/support/monitored.h"
 

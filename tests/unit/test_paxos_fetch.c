@@ -2,7 +2,7 @@
  * Decided entries from peers (A8), and what is served to whom; tokens and records of one
  * step.
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

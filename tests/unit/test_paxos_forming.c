@@ -1,7 +1,7 @@
 /* First boot (C8): who draws a configuration, who takes it, and when voting begins. */
 #include "unit/support/paxos_rig.h"
 
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

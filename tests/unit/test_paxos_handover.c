@@ -1,6 +1,6 @@
 /* A client names the next leader (E8), and what a core knows of the members. */
 #include "base/level.h"
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Which heartbeats and reads prove how far a state must be, so that its lag is a bound (R4). */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

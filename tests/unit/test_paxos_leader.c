@@ -2,7 +2,7 @@
  * Phase 1 and 2 from the proposer's side: which log is the best (P2), what decides
  * (A5), the window (A7), when it gives up (A10).
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

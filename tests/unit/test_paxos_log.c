@@ -2,7 +2,7 @@
  * The log in memory: chains, the ring and its room, the walk that compares a message
  * with the own log, staging.
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* Changes and transfers beside a voter that replies, but cannot store writes (Z6, Z12). */
 #include "base/level.h"
-#include "paxos/core.h"
-#include "paxos/member_health.h"
-#include "replica/internal.h"
+#include "engine/paxos/core.h"
+#include "engine/paxos/member_health.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* A quiet cluster with a TTL sends few messages, and misses its leader as soon as ever (E12). */
-#include "paxos/state.h"
-#include "replica/internal.h"
+#include "engine/paxos/state.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

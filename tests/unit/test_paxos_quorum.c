@@ -2,7 +2,7 @@
  * Pure rules: the order of ballots, the sizes of quorums, the largest slot a quorum
  * reaches.
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "support/message_names.h"
 
 #include <setjmp.h>

@@ -2,7 +2,7 @@
  * What no sound peer says to a node or to a follower: each such message is dropped before it
  * can touch a log, or makes it ask again. Bytes of peers are not trusted.
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

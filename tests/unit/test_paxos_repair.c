@@ -1,5 +1,5 @@
 /* Slots of unknown identity (P4, P5): which copies of them are taken from which peer. */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/damaged.h"
 #include "unit/support/monitored.h"
 

@@ -1,5 +1,5 @@
 /* Clones beside their originals (G5-G7): which process counts for a seat, and which one yields. */
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* Rounds follow the round trip (E9), and requests wait for answers that are on their way (A11). */
-#include "paxos/core.h"
-#include "paxos/member.h"
+#include "engine/paxos/core.h"
+#include "engine/paxos/member.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

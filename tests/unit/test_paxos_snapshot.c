@@ -1,7 +1,7 @@
 /*
  * Logs that begin behind a snapshot (S5), and nodes that need the snapshot of another one (S6).
  */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "support/adopt.h"
 #include "unit/support/damaged.h"
 #include "unit/support/monitored.h"

@@ -1,7 +1,7 @@
 /* Slow disks: how long a node waits (E10), and when a leader's disk is slow alone (E6). */
-#include "paxos/sync_times.h"
+#include "engine/paxos/sync_times.h"
 
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* A long heartbeat prolongs only the waits that keep a leader in office (E13). */
-#include "paxos/member.h"
-#include "paxos/timers.h"
+#include "engine/paxos/member.h"
+#include "engine/paxos/timers.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

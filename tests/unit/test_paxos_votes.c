@@ -1,5 +1,5 @@
 /* A follower decides with the leader's vote (A12), and reads take account of that (R9). */
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>

@@ -3,7 +3,7 @@
  * address, and whoever else answers there is named. Each is said once.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): RTLD_NEXT
-#include "peers/peer.h"
+#include "net/peers/peer.h"
 
 #include "base/clock.h"
 #include "unit/support/held_port.h"

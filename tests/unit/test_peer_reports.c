@@ -1,10 +1,10 @@
 /* Any node tells the state of all (H5), and counts only the failures that it survives (H6). */
 #include "base/level.h"
 #include "config/etcd/table.h"
-#include "paxos/member.h"
-#include "replica/peer_addresses.h"
-#include "service/reports/warning_kinds.h"
-#include "service/state.h"
+#include "engine/paxos/member.h"
+#include "engine/replica/peer_addresses.h"
+#include "engine/service/reports/warning_kinds.h"
+#include "engine/service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

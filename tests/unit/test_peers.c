@@ -4,8 +4,8 @@
  * for, and a closed connection is told.
  */
 #include "base/clock.h"
-#include "peers/peer.h"
-#include "peers/peers.h"
+#include "net/peers/peer.h"
+#include "net/peers/peers.h"
 #include "support/peers_send.h"
 #include "unit/support/held_port.h"
 

@@ -1,5 +1,5 @@
 /* The order in which a peer's addresses are dialed (G9). */
-#include "peers/address_choice.h"
+#include "net/peers/address_choice.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

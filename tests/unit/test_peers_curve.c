@@ -1,8 +1,8 @@
 // also under: tsan
 /* Two nodes over loopback with secrets: which frames arrive, and how a refusal is explained. */
 #include "base/clock.h"
-#include "handshake/zap.h"
-#include "peers/peers.h"
+#include "net/handshake/zap.h"
+#include "net/peers/peers.h"
 #include "support/peers_send.h"
 #include "unit/support/held_port.h"
 #include "unit/support/scratch.h"

@@ -3,9 +3,9 @@
  */
 #include "unit/support/port_rig.h"
 
+#include "base/limits/memory.h"
+#include "base/limits/starvation.h"
 #include "front/zmq/clients.h"
-#include "limits/memory.h"
-#include "limits/starvation.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /*
  * The door of the client port, with connections that say nothing at all.
  */
+#include "base/limits/descriptors.h"
 #include "front/zmq/conn_monitor.h"
-#include "limits/descriptors.h"
 
 #include "base/clock.h"
 

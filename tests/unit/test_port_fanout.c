@@ -1,6 +1,6 @@
 /* Watch events reach their lanes in one message for each mux, and equal ones share bytes. */
+#include "base/limits/memory.h"
 #include "front/zmq/fanout.h"
-#include "limits/memory.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

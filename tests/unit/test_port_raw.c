@@ -7,8 +7,8 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "front/zmq/calls.h"
-#include "handshake/inbox.h"
-#include "overrides/seam.h"
+#include "net/handshake/inbox.h"
+#include "net/overrides/seam.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

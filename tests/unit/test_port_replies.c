@@ -3,7 +3,7 @@
  */
 #include "unit/support/port_rig.h"
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <stdlib.h>
 #include <string.h>

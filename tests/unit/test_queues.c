@@ -1,7 +1,7 @@
 // A queue finds the oldest write whose condition holds, and looks at few others.
-#include "service/pending/queues.h"
+#include "engine/service/pending/queues.h"
 
-#include "kv/txn/conditions.h"
+#include "engine/kv/txn/conditions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The limits of a whole request: keys that it removes, and keys of an owner (Q3). */
-#include "kv/txn/quota.h"
+#include "engine/kv/txn/quota.h"
 
 #include "base/limits.h"
 #include "unit/support/cases_rig.h"

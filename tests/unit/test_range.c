@@ -1,4 +1,4 @@
-#include "api/range.h"
+#include "protocol/api/range.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,8 +2,8 @@
  * The recovery table: exactly one row for everything that can be observed; and what a
  * log does with damage, tears, missing files and newer formats, made by hand.
  */
-#include "wal/internal.h"
-#include "wal/recovery.h"
+#include "engine/wal/internal.h"
+#include "engine/wal/recovery.h"
 
 #include "support/disk.h"
 #include "support/twin.h"

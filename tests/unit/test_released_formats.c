@@ -6,18 +6,18 @@
  *
  * The numbers of a sample differ from each other, so that exchanging two fields changes its bytes.
  */
-#include "api/txn.h"
 #include "base/hex.h"
-#include "kv/auth/accounts.h"
-#include "kv/records/load.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "kv/store/member_table.h"
-#include "replica/slot.h"
-#include "wire/auth_change.h"
-#include "wire/branches.h"
-#include "wire/slot_key.h"
-#include "wire/user.h"
+#include "engine/kv/auth/accounts.h"
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/store/member_table.h"
+#include "engine/replica/slot.h"
+#include "protocol/api/txn.h"
+#include "protocol/wire/auth_change.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/slot_key.h"
+#include "protocol/wire/user.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

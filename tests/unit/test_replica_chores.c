@@ -1,7 +1,7 @@
 /* The voters take turns at their disk work (S13). */
-#include "replica/chores.h"
+#include "engine/replica/chores.h"
 
-#include "paxos/member.h"
+#include "engine/paxos/member.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

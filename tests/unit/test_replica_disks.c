@@ -1,6 +1,6 @@
 /* A node with a full or stuck disk: it serves its clients, or lets them go (H8). */
-#include "paxos/core.h"
-#include "service/state.h"
+#include "engine/paxos/core.h"
+#include "engine/service/state.h"
 #include "unit/support/links_rig.h"
 
 static struct replica *replica_at(uint32_t seat)

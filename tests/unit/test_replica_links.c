@@ -1,6 +1,6 @@
 /* A node with a bad link: it serves its clients, or lets them go (H4). */
+#include "protocol/wire/txn.h"
 #include "unit/support/links_rig.h"
-#include "wire/txn.h"
 
 static void close_connection(void)
 {

@@ -1,5 +1,5 @@
 /* How far the log may grow during a snapshot before writes wait (S1). */
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Replicas while members change: cards and routes (Z9), limits and forwarding. */
 #include "base/level.h"
-#include "kv/state.h"
-#include "replica/internal.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
 #include "support/address_book.h"
 #include "unit/support/nodes.h"
 

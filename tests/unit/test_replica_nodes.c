@@ -4,7 +4,7 @@
  */
 #include "unit/support/nodes.h"
 
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Which calls of another cluster halt a cluster of one (Z8). */
-#include "replica/internal.h"
-#include "replica/old_cluster_calls.h"
+#include "engine/replica/internal.h"
+#include "engine/replica/old_cluster_calls.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

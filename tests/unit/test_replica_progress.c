@@ -1,7 +1,7 @@
 /* Nodes that run and can reach each other do so (Z9), or say what stops them (C8). */
-#include "paxos/member.h"
-#include "replica/internal.h"
-#include "service/members/advice.h"
+#include "engine/paxos/member.h"
+#include "engine/replica/internal.h"
+#include "engine/service/members/advice.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* Which snapshot of a peer a node takes (S6). The simulator has whole transfers. */
-#include "paxos/core.h"
-#include "replica/internal.h"
+#include "engine/paxos/core.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

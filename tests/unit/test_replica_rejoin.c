@@ -1,7 +1,7 @@
 /* Which cluster a node with server/rejoin enters (Z14). */
-#include "paxos/member.h"
-#include "replica/internal.h"
-#include "replica/origin.h"
+#include "engine/paxos/member.h"
+#include "engine/replica/internal.h"
+#include "engine/replica/origin.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,10 +1,10 @@
 /* TTLs on slow and full disks: renewed keys stay, and all others expire (T5, T6). */
 #include "base/level.h"
-#include "paxos/core.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/paxos/core.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
+#include "protocol/wire/branches.h"
 #include "unit/support/nodes.h"
-#include "wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * What nodes tell each other of their states: a node that applies a write differently than the
  * others is found while all run (S8).
  */
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 // The REST API as a function from a request to a reply: no server, no sockets, a scripted engine.
 #include "front/rest/rest.h"
 
-#include "limits/memo.h"
-#include "net/refusal.h"
+#include "base/limits/memo.h"
+#include "net/http/refusal.h"
 #include "unit/support/scripted_inproc.h"
 
 #include <setjmp.h>

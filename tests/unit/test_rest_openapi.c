@@ -1,9 +1,9 @@
 // openapi.json against the router, the option parser and the tables, in both directions.
 // tests/system/http/openapi.py checks its schemas against real responses.
-#include "api/options.h"
 #include "base/level.h"
 #include "base/text.h"
 #include "front/rest/json_request.h"
+#include "protocol/api/options.h"
 
 #include <jansson.h>
 #include <setjmp.h>

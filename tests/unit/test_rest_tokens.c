@@ -1,8 +1,8 @@
 // /-/tokens/NAME.
 #include "unit/support/auth_rig.h"
 
-#include "crypto/keyring.h"
-#include "wire/user.h"
+#include "net/crypto/keyring.h"
+#include "protocol/wire/user.h"
 
 #include <stdio.h>
 #include <stdlib.h>

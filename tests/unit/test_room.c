@@ -1,8 +1,8 @@
 /* Room on the disk for the next snapshot (S4): the keeper says how much is free. */
-#include "replica/internal.h"
-#include "service/reports/warning_kinds.h"
+#include "engine/replica/internal.h"
+#include "engine/service/reports/warning_kinds.h"
+#include "protocol/wire/branches.h"
 #include "unit/support/nodes.h"
-#include "wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

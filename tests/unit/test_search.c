@@ -1,5 +1,5 @@
 /* Who is asked next for slots that the own disk has lost, and when that is given up. */
-#include "paxos/search.h"
+#include "engine/paxos/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

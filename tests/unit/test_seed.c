@@ -1,10 +1,10 @@
 /*
  * Data directories made from a backup: their data, and that they have no place in a cluster yet.
  */
-#include "node/starting/restore.h"
+#include "node/start/restore.h"
 
-#include "node/starting/state_file.h"
-#include "replica/origin.h"
+#include "engine/replica/origin.h"
+#include "node/start/state_file.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/scratch.h"
 

@@ -1,5 +1,5 @@
 /* Segment files: names, headers, zero-filling, reading through a window. */
-#include "wal/segment.h"
+#include "engine/wal/segment.h"
 
 #include "support/disk.h"
 

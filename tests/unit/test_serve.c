@@ -3,7 +3,7 @@
  * that were read, not for what the log has become since.
  */
 #include "base/check.h"
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,14 +1,14 @@
 /* Requests of etcd's API: the wait for the node's URL (N3), headers, the cluster and leases. */
-#include "kv/etcd.h"
-#include "kv/state.h"
-#include "limits/memory.h"
-#include "paxos/core.h"
-#include "replica/internal.h"
-#include "service/pending/cluster.h"
-#include "service/state.h"
+#include "base/limits/memory.h"
+#include "engine/kv/etcd.h"
+#include "engine/kv/state.h"
+#include "engine/paxos/core.h"
+#include "engine/replica/internal.h"
+#include "engine/service/pending/cluster.h"
+#include "engine/service/state.h"
+#include "protocol/wire/client_response.h"
+#include "protocol/wire/cluster.h"
 #include "unit/support/secure_rig.h"
-#include "wire/client_response.h"
-#include "wire/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* The audit log has administration, some refusals and, on request, writes; never a secret. */
 #include "base/log.h"
-#include "service/access/audit.h"
-#include "service/state.h"
+#include "engine/service/access/audit.h"
+#include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
 
 #include <setjmp.h>

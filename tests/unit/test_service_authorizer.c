@@ -1,6 +1,6 @@
 /* Credentials in the three modes, and credentials that a node does not know yet (U2). */
-#include "service/reports/node_stats.h"
-#include "service/state.h"
+#include "engine/service/reports/node_stats.h"
+#include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* The report of callers, brakes (U14), and the log of slow requests. */
-#include "service/state.h"
+#include "engine/service/state.h"
+#include "protocol/wire/in_json.h"
 #include "unit/support/secure_rig.h"
-#include "wire/in_json.h"
 
 #include <jansson.h>
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 // The option `undoable`: a deletion is applied only if the history keeps all its old values.
-#include "service/keys/deletion_check.h"
+#include "engine/service/keys/deletion_check.h"
 
-#include "kv/history/history.h"
-#include "replica/internal.h"
+#include "engine/kv/history/history.h"
+#include "engine/replica/internal.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 

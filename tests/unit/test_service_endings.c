@@ -1,9 +1,9 @@
 /* Wherever a request waits, each ending gives it one response and returns all that it held. */
-#include "limits/memory.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "base/limits/memory.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
+#include "protocol/wire/password.h"
 #include "unit/support/accounts_rig.h"
-#include "wire/password.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* etcd's series of the engine: they follow faults, and not the routine work of an operator. */
 #include "unit/support/nodes.h"
 
-#include "replica/internal.h"
-#include "wire/cluster.h"
+#include "engine/replica/internal.h"
+#include "protocol/wire/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* Requests for revisions that the history has dropped: their count, and when they warn. */
 #include "base/limits.h"
-#include "kv/state.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* A node that is up to date reports a small lag, also where heartbeats cannot prove that (R4). */
-#include "service/state.h"
+#include "engine/service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,11 +1,11 @@
 // Watchers and revisions that are larger than the history (V7).
-#include "kv/state.h"
-#include "limits/memory.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "base/limits/memory.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

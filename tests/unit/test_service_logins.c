@@ -1,8 +1,8 @@
 /* Login tokens (U10), and the bounded and fair checks of passwords (U11). */
-#include "kv/state.h"
-#include "replica/internal.h"
-#include "service/pending/login_queue.h"
-#include "service/state.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/pending/login_queue.h"
+#include "engine/service/state.h"
 #include "unit/support/accounts_rig.h"
 
 #include <setjmp.h>

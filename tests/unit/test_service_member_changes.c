@@ -1,8 +1,8 @@
 /* Requests that remove, promote and demote members, and the reports that follow the members. */
-#include "kv/state.h"
-#include "replica/internal.h"
-#include "service/members/member_set.h"
-#include "service/state.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/members/member_set.h"
+#include "engine/service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* A node that has never caught up grants nothing by the past that it is replaying (U13). */
-#include "kv/auth/accounts.h"
-#include "replica/inspect.h"
+#include "engine/kv/auth/accounts.h"
+#include "engine/replica/inspect.h"
 #include "unit/support/accounts_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Heavy transactions are submitted a few at a time, and wait for a congested front (Q5, Q6). */
-#include "kv/pace.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/kv/pace.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 

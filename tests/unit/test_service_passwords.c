@@ -1,6 +1,6 @@
 /* Native requests with the password of an account (U12), and the rights of each operation (U8). */
+#include "protocol/wire/password.h"
 #include "unit/support/accounts_rig.h"
-#include "wire/password.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -172,7 +172,7 @@ static void add_account(const char *name, enum permission_type type)
     accounts_expect(accounts_change_request(accounts_root, grant), CS_OK, "");
 }
 
-/* Written down independently of api/ops.h. Any other operation needs the role root. */
+/* Written down independently of protocol/api/ops.h. Any other operation needs the role root. */
 static uint32_t need_of(uint32_t number)
 {
     switch (number) {

@@ -1,7 +1,7 @@
 // Places in the queue that are kept between two waits of a client.
-#include "service/keys/queue_positions.h"
+#include "engine/service/keys/queue_positions.h"
 
-#include "api/ops.h"
+#include "protocol/api/ops.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

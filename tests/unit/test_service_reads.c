@@ -1,13 +1,13 @@
 /* Reads as a node serves them: past revisions, scans over turns, waiting lists, reading txns. */
-#include "service/results/reads.h"
+#include "engine/service/results/reads.h"
 
 #include "base/work.h"
-#include "kv/pace.h"
-#include "replica/internal.h"
-#include "service/keys/read_path.h"
+#include "engine/kv/pace.h"
+#include "engine/replica/internal.h"
+#include "engine/service/keys/read_path.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

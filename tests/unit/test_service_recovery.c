@@ -1,9 +1,9 @@
 // Watches with ranges, previous items and the option `etcd`, and `progress` (K10, K11).
-#include "kv/state.h"
-#include "replica/internal.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/draw.h"
 #include "unit/support/nodes.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* The member table, and the admission of nodes that start as etcd (Z15). */
-#include "kv/store/member_table.h"
-#include "replica/internal.h"
-#include "service/members/member_set.h"
+#include "engine/kv/store/member_table.h"
+#include "engine/replica/internal.h"
+#include "engine/service/members/member_set.h"
+#include "protocol/wire/cluster.h"
 #include "unit/support/nodes.h"
-#include "wire/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

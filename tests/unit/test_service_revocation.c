@@ -1,5 +1,5 @@
 /* A revoked caller gets nothing that was written after its revocation (U3). */
-#include "service/state.h"
+#include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
 
 #include <setjmp.h>

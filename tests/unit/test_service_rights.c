@@ -9,7 +9,9 @@
 enum { NOBODY = 1, PLAIN = 2, READER = 4, WRITER = 8, MONITOR = 16, ADMIN = 32 };
 enum { USERS = PLAIN | READER | WRITER | MONITOR | ADMIN, NODES = 64 };
 
-/* Written down independently of api/ops.h: a new operation fails here until it has a line. */
+/*
+ * Written down independently of protocol/api/ops.h: a new operation fails here until it has a line.
+ */
 static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_GET] = READER | WRITER | ADMIN,
     [OP_HEAD] = READER | WRITER | ADMIN,

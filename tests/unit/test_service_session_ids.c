@@ -1,5 +1,5 @@
 /* A session ID is valid only in its cluster (X7). */
-#include "replica/origin.h"
+#include "engine/replica/origin.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "service/times/timeline.h"
+#include "engine/service/times/timeline.h"
 
 #include "base/digest.h"
 

@@ -2,7 +2,7 @@
  * Exactly once: what a session's write is told the second time, the window, expiry by log
  * time, and a dumb twin that remembers everything.
  */
-#include "kv/kv.h"
+#include "engine/kv/kv.h"
 
 #include "base/limits.h"
 #include "unit/support/draw.h"

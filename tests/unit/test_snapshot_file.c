@@ -1,9 +1,9 @@
 /*
  * Snapshots outside of data directories.
  */
-#include "snapshot/file.h"
+#include "engine/snapshot/file.h"
 
-#include "kv/records/record.h"
+#include "engine/kv/records/record.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/scratch.h"
 

@@ -1,8 +1,8 @@
 /* Snapshots in the data directory: their names, and what a start removes. */
-#include "wal/snapshot_files.h"
+#include "engine/wal/snapshot_files.h"
 
+#include "engine/wal/segment.h"
 #include "support/disk.h"
-#include "wal/segment.h"
 
 #include <errno.h>
 #include <setjmp.h>

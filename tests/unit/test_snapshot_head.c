@@ -1,5 +1,5 @@
 /* Head and index of a snapshot, also with digests that somebody set right. */
-#include "snapshot/head.h"
+#include "engine/snapshot/head.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * The keeper of snapshots, order by order: files of the own state, copies for and from peers,
  * and that a file which failed is reported once and leaves nothing.
  */
-#include "snapshot/worker.h"
+#include "engine/snapshot/worker.h"
 
 #include "unit/support/snapshot_rig.h"
 

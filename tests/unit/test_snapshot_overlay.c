@@ -1,11 +1,11 @@
 /* A snapshot that is sent as a backup has no login key. */
-#include "kv/auth/account_records.h"
-#include "kv/records/backup.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "kv/state.h"
-#include "node/starting/state_file.h"
-#include "snapshot/worker.h"
+#include "engine/kv/auth/account_records.h"
+#include "engine/kv/records/backup.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/kv/state.h"
+#include "engine/snapshot/worker.h"
+#include "node/start/state_file.h"
 #include "unit/support/snapshot_rig.h"
 
 #include <setjmp.h>

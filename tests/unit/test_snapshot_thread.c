@@ -1,6 +1,6 @@
 // also under: tsan
 /* The keeper's thread: notices come in the order of their orders. */
-#include "snapshot/thread.h"
+#include "engine/snapshot/thread.h"
 
 #include "unit/support/shared_disk.h"
 #include "unit/support/snapshot_rig.h"

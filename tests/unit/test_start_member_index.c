@@ -1,6 +1,6 @@
 /* Which seat and addresses a node starts with: from its directory, its settings, or a URL. */
-#include "node/starting/join.h"
-#include "start/member_index.h"
+#include "node/start/decision/member_index.h"
+#include "node/start/join.h"
 #include "support/address_book.h"
 
 #include <setjmp.h>

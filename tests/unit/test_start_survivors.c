@@ -1,7 +1,7 @@
 /* The value of server/recover, the choice of a survivor, and the mark of a recovery (Z13). */
 #include "config/recovery.h"
-#include "replica/origin.h"
-#include "start/peer_facts.h"
+#include "engine/replica/origin.h"
+#include "node/start/decision/peer_facts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /*
  * The choice among the logs of etcd that three founders have imported (C14).
  */
-#include "start/table.h"
-#include "start/takeover_facts.h"
+#include "node/start/decision/table.h"
+#include "node/start/decision/takeover_facts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

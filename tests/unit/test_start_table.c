@@ -2,7 +2,7 @@
  * The decision of a start, over all its classes of input. A test names the facts that its promise
  * is about, and tries every combination of them, each with many seeded draws of all other facts.
  */
-#include "start/table.h"
+#include "node/start/decision/table.h"
 #include "unit/support/draw.h"
 
 #include <setjmp.h>

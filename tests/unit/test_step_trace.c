@@ -3,7 +3,7 @@
  * and the monitor judges it there as it does beside the core.
  */
 #include "monitor/replay.h"
-#include "node/running/step_trace.h"
+#include "node/run/step_trace.h"
 
 #include "unit/support/paxos_rig.h"
 

@@ -3,8 +3,8 @@
  * never neither; what was returned as durable is never lost; what cannot be trusted is
  * refused.
  */
-#include "wal/segment.h"
-#include "wal/superblock.h"
+#include "engine/wal/segment.h"
+#include "engine/wal/superblock.h"
 
 #include "support/disk.h"
 

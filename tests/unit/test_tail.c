@@ -1,5 +1,5 @@
 /* The newest identities kept while a log is scanned, and how far back recovery goes. */
-#include "wal/tail.h"
+#include "engine/wal/tail.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

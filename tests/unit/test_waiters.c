@@ -2,7 +2,7 @@
  * The table of waiting clients: found by id, in order of deadlines, never more than it
  * may hold.
  */
-#include "service/pending/waiters.h"
+#include "engine/service/pending/waiters.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
  */
 #include "unit/support/nodes.h"
 
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

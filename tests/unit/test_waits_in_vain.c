@@ -4,8 +4,8 @@
  */
 #include "unit/support/nodes.h"
 
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

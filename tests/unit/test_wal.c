@@ -2,7 +2,7 @@
  * The log on a simulated disk: what is committed is read back, before and after a
  * restart.
  */
-#include "wal/internal.h"
+#include "engine/wal/internal.h"
 
 #include "support/log_fixture.h"
 #include "support/wal_parts.h"

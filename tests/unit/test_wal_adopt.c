@@ -2,7 +2,7 @@
  * A node starts again with a peer's snapshot (S6): what becomes of its log, and that no crash
  * on the way leaves anything but the log from before or the one from after.
  */
-#include "wal/internal.h"
+#include "engine/wal/internal.h"
 
 #include "unit/support/damaged_log.h"
 

@@ -2,8 +2,8 @@
  * A log that begins behind a snapshot: which files and slots it keeps, what a start finds, and
  * that damage and missing files are still noticed.
  */
-#include "wal/internal.h"
-#include "wal/snapshot_files.h"
+#include "engine/wal/internal.h"
+#include "engine/wal/snapshot_files.h"
 
 #include "unit/support/damaged_log.h"
 

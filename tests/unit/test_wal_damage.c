@@ -5,8 +5,8 @@
  */
 #include "unit/support/damaged_log.h"
 
+#include "engine/wal/internal.h"
 #include "support/wal_parts.h"
-#include "wal/internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

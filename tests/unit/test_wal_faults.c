@@ -1,5 +1,5 @@
 /* Runs of lost slots, against a twin that remembers each slot. */
-#include "wal/faults.h"
+#include "engine/wal/faults.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
 #define _GNU_SOURCE
 #include "unit/support/files_fixture.h"
 
-#include "fs/file_system.h"
+#include "base/fs/file_system.h"
 
 #include <errno.h>
 #include <linux/fs.h>

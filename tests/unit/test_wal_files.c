@@ -2,7 +2,7 @@
 #include "unit/support/files_fixture.h"
 
 #include "base/clock.h"
-#include "wal/segment.h"
+#include "engine/wal/segment.h"
 
 #include <errno.h>
 #include <poll.h>

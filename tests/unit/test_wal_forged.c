@@ -5,8 +5,8 @@
  */
 #include "support/log_fixture.h"
 
-#include "wal/block.h"
-#include "wal/internal.h"
+#include "engine/wal/block.h"
+#include "engine/wal/internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* The file `shown` counts only for the run that follows its writer (N4). */
+#include "engine/wal/segment.h"
+#include "engine/wal/small_files.h"
 #include "support/disk.h"
-#include "wal/segment.h"
-#include "wal/small_files.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

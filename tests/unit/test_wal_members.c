@@ -5,9 +5,9 @@
 #include "unit/support/damaged_log.h"
 #include "unit/support/stale_disk.h"
 
-#include "wal/internal.h"
-#include "wal/restored.h"
-#include "wal/small_files.h"
+#include "engine/wal/internal.h"
+#include "engine/wal/restored.h"
+#include "engine/wal/small_files.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

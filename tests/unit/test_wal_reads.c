@@ -4,7 +4,7 @@
  */
 #include "unit/support/damaged_log.h"
 
-#include "wal/internal.h"
+#include "engine/wal/internal.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,9 +1,9 @@
-#include "datadir/inspect.h"
-#include "wal/restored.h"
+#include "engine/wal/restored.h"
+#include "node/datadir/inspect.h"
 
+#include "engine/wal/segment.h"
+#include "engine/wal/snapshot_files.h"
 #include "support/disk.h"
-#include "wal/segment.h"
-#include "wal/snapshot_files.h"
 
 #include <errno.h>
 #include <setjmp.h>

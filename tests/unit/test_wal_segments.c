@@ -1,6 +1,6 @@
 /* The log over its segments: switching, preparing, a full disk, recycled files, seals. */
-#include "wal/internal.h"
-#include "wal/wal.h"
+#include "engine/wal/internal.h"
+#include "engine/wal/wal.h"
 
 #include "support/log_fixture.h"
 #include "support/wal_parts.h"

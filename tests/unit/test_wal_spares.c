@@ -1,5 +1,5 @@
 /* The size of a node's spares follows its reserve (W9). test_spares_crash has their use. */
-#include "wal/spares.h"
+#include "engine/wal/spares.h"
 
 #include "support/disk.h"
 

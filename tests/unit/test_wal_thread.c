@@ -3,9 +3,9 @@
  * The log on its thread: records become durable in blocks, slices are read, and what the
  * engine is told meanwhile.
  */
+#include "engine/wal/log_thread.h"
+#include "engine/wal/segment.h"
 #include "unit/support/wal_rig.h"
-#include "wal/log_thread.h"
-#include "wal/segment.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

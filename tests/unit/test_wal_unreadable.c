@@ -5,7 +5,7 @@
  */
 #include "unit/support/damaged_log.h"
 
-#include "wal/superblock.h"
+#include "engine/wal/superblock.h"
 
 #include <errno.h>
 #include <setjmp.h>

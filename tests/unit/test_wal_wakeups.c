@@ -1,8 +1,8 @@
 // also under: tsan
 /* Neither the engine nor the log thread sleeps on a message, and neither wakes without one. */
 #include "base/poll_set.h"
+#include "engine/wal/mailbox.h"
 #include "unit/support/wal_rig.h"
-#include "wal/mailbox.h"
 
 #include <errno.h>
 #include <pthread.h>

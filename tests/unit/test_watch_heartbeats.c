@@ -1,6 +1,6 @@
 // The heartbeats of watches, on real replicas with simulated time.
-#include "replica/internal.h"
-#include "service/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -2,10 +2,10 @@
  * Watches on real replicas. Each watcher here keeps a copy of its keys as a client would, from
  * nothing but the lines. At each sync that copy must be the state of the node.
  */
-#include "kv/state.h"
-#include "limits/memory.h"
-#include "replica/internal.h"
-#include "service/state.h"
+#include "base/limits/memory.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/state.h"
 #include "unit/support/draw.h"
 #include "unit/support/nodes.h"
 #include "unit/support/watched_copy.h"

@@ -1,7 +1,7 @@
 /*
  * The caller before a request of an HTTP worker.
  */
-#include "wire/caller.h"
+#include "protocol/wire/caller.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Cards and the address book come back as they were packed, and damage is always noticed. */
+#include "protocol/wire/member_info.h"
+#include "protocol/wire/reader.h"
 #include "support/address_book.h"
-#include "wire/member_info.h"
-#include "wire/reader.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,8 +2,8 @@
  * Conditions and operations as the log has them: what comes back, which bytes are refused, and the
  * results of operations.
  */
-#include "wire/branches.h"
-#include "wire/client_response.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * Answers of the client protocol at both ends: they have the promised form, a client reads what
  * the node meant, and nothing else is taken.
  */
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include "base/limits.h"
 #include "unit/support/draw.h"

@@ -2,7 +2,7 @@
  * Requests of the client protocol at both ends: what it promises is taken, everything else is
  * refused with a reason, and what a client packs a node reads the same.
  */
-#include "wire/client_request.h"
+#include "protocol/wire/client_request.h"
 
 #include "unit/support/draw.h"
 

@@ -1,8 +1,8 @@
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include "base/json.h"
-#include "wire/reader.h"
-#include "wire/response_json.h"
+#include "protocol/wire/reader.h"
+#include "protocol/wire/response_json.h"
 
 #include <limits.h>
 #include <pthread.h>

@@ -1,6 +1,6 @@
 /* Entries of the member table, their lists of URLs, and the edit of the member list. */
-#include "wire/member_entry.h"
-#include "wire/member_list.h"
+#include "protocol/wire/member_entry.h"
+#include "protocol/wire/member_list.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

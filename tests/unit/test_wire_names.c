@@ -1,6 +1,6 @@
 /* The names of callers, in a brake's order and beside a password. */
-#include "wire/password.h"
-#include "wire/top_json.h"
+#include "protocol/wire/password.h"
+#include "protocol/wire/top_json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

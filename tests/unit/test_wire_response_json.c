@@ -1,4 +1,4 @@
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,9 +2,9 @@
  * A txn as clients write it, from JSON: what it becomes for the log, and what is said of one that
  * is wrong.
  */
-#include "wire/txn.h"
+#include "protocol/wire/txn.h"
 
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

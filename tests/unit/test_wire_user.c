@@ -1,8 +1,8 @@
 /* A user as the value of token_add and as JSON, and commands that name their user. */
-#include "wire/user.h"
+#include "protocol/wire/user.h"
 
-#include "wire/client_request.h"
-#include "wire/command.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/command.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Values that do not fit into a response: a read is refused, but an applied write is not (J3). */
 #include "unit/support/port_rig.h"
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 enum { OVERSIZE_BYTES = LIMIT_CLIENT_UNREAD_BYTES + 1 };
 

@@ -6,7 +6,7 @@
 
 #include "base/socket.h"
 #include "front/zmq/clients.h"
-#include "wire/caller.h"
+#include "protocol/wire/caller.h"
 
 #include <dlfcn.h>
 #include <errno.h>

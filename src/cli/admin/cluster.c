@@ -7,7 +7,7 @@
 #include "cli/console.h"
 #include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <stdio.h>
 #include <string.h>

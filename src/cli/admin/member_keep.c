@@ -12,8 +12,8 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
-#include "wire/in_json.h"
-#include "wire/member_info.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/member_info.h"
 
 #include <jansson.h>
 #include <poll.h>

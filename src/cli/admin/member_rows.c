@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "cli/terminal/table.h"
 #include "cli/terminal/terminal.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 json_t *member_rows_read(struct cs_view json)
 {

@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "cli/console.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <jansson.h>
 

@@ -2,9 +2,9 @@
 
 #include "cli/commands.h"
 #include "config/etcd/raw_settings.h"
-#include "node/running/members_writer.h"
-#include "node/starting/directory.h"
-#include "node/swap/takeover_files.h"
+#include "node/run/members_writer.h"
+#include "node/start/directory.h"
+#include "node/takeover/takeover_files.h"
 
 #include <string.h>
 

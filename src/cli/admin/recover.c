@@ -3,7 +3,7 @@
  * a cluster that has lost most of its disks can be restored (M7). With --force it makes that node a
  * new cluster of one instead (Z10).
  */
-#include "node/starting/recover.h"
+#include "node/start/recover.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/admin/offline.h"
@@ -17,11 +17,11 @@
 #include "cli/terminal/terminal.h"
 #include "config/settings.h"
 #include "config/shell_command.h"
-#include "kv/records/record.h"
-#include "node/starting/directory.h"
-#include "node/starting/offline_replay.h"
-#include "node/starting/state_file.h"
-#include "snapshot/file.h"
+#include "engine/kv/records/record.h"
+#include "engine/snapshot/file.h"
+#include "node/start/directory.h"
+#include "node/start/offline_replay.h"
+#include "node/start/state_file.h"
 
 #include <errno.h>
 #include <libgen.h>

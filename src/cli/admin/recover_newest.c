@@ -8,7 +8,7 @@
 #include "base/json.h"
 #include "cli/commands.h"
 #include "cli/terminal/terminal.h"
-#include "wal/fields.h"
+#include "engine/wal/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/remote/input.h"
-#include "snapshot/file.h"
-#include "wire/in_json.h"
+#include "engine/snapshot/file.h"
+#include "protocol/wire/in_json.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -19,8 +19,8 @@
 #define CONSENS_CLI_ADMIN_RECOVER_POSITION_H
 
 #include "base/error.h"
-#include "snapshot/head.h"
-#include "wal/fields.h"
+#include "engine/snapshot/head.h"
+#include "engine/wal/fields.h"
 
 // The parser recognizes a whole report, and a partial recovery, by these words.
 #define REPORT_CHOICE "If several nodes still have their data"

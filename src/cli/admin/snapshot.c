@@ -15,10 +15,10 @@
 #include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
 #include "config/settings.h"
-#include "kv/records/record.h"
-#include "node/starting/restore.h"
-#include "snapshot/file.h"
-#include "wal/fields.h"
+#include "engine/kv/records/record.h"
+#include "engine/snapshot/file.h"
+#include "engine/wal/fields.h"
+#include "node/start/restore.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,10 +6,10 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/output.h"
+#include "engine/kv/records/record.h"
+#include "engine/snapshot/file.h"
 #include "etcd/file/writer.h"
-#include "kv/records/record.h"
-#include "node/starting/backup.h"
-#include "snapshot/file.h"
+#include "node/start/backup.h"
 
 #include <string.h>
 #include <sys/stat.h>

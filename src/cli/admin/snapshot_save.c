@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/fs/file_system.h"
 #include "base/log.h"
 #include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
@@ -22,8 +23,7 @@
 #include "cli/remote/hints.h"
 #include "cli/terminal/terminal.h"
 #include "client/request.h"
-#include "fs/file_system.h"
-#include "snapshot/file.h"
+#include "engine/snapshot/file.h"
 
 #include <linux/magic.h>
 #include <poll.h>

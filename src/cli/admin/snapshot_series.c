@@ -8,9 +8,9 @@
 #include "base/log.h"
 #include "base/state_record.h"
 #include "base/timestamp.h"
-#include "kv/records/record.h"
-#include "snapshot/file.h"
-#include "wal/fields.h"
+#include "engine/kv/records/record.h"
+#include "engine/snapshot/file.h"
+#include "engine/wal/fields.h"
 
 #include <dirent.h>
 #include <errno.h>

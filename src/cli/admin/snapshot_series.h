@@ -18,7 +18,7 @@
 #define CONSENS_CLI_ADMIN_SNAPSHOT_SERIES_H
 
 #include "cli/output.h"
-#include "snapshot/reader.h"
+#include "engine/snapshot/reader.h"
 
 enum { SERIES_KEEP_MAX = 100000 };
 

@@ -15,7 +15,7 @@
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
 #include "cli/terminal/terminal.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <jansson.h>
 #include <stdio.h>

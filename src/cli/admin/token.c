@@ -5,6 +5,7 @@
  * its digests.
  */
 #include "base/escape.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
@@ -15,9 +16,8 @@
 #include "cli/terminal/table.h"
 #include "client/client.h"
 #include "client/request.h"
-#include "fs/files.h"
-#include "wire/in_json.h"
-#include "wire/user.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/user.h"
 
 #include <jansson.h>
 #include <signal.h>

@@ -12,8 +12,8 @@
 #include "cli/remote/etcd_url.h"
 #include "cli/terminal/terminal.h"
 #include "client/request.h"
-#include "wire/in_json.h"
-#include "wire/top_json.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/top_json.h"
 
 #include <poll.h>
 

@@ -11,7 +11,7 @@
 #include "cli/console.h"
 #include "cli/terminal/table.h"
 #include "cli/terminal/terminal.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 static const char *text_of(const json_t *object, const char *name)
 {

@@ -4,7 +4,6 @@
  */
 #include "cli/deliver/mirror.h"
 
-#include "api/lock.h"
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
@@ -12,6 +11,7 @@
 #include "cli/console.h"
 #include "cli/jobs/job.h"
 #include "client/client.h"
+#include "protocol/api/lock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

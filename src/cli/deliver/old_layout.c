@@ -2,7 +2,7 @@
 
 #include "cli/deliver/old_layout.h"
 
-#include "fs/files.h"
+#include "base/fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>

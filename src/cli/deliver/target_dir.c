@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/fs/files.h"
 #include "cli/console.h"
 #include "cli/deliver/old_layout.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>

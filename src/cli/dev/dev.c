@@ -3,6 +3,7 @@
  */
 #include "cli/dev/dev.h"
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "base/plural.h"
 #include "cli/commands.h"
@@ -12,7 +13,6 @@
 #include "config/environment.h"
 #include "config/members.h"
 #include "config/value.h"
-#include "fs/files.h"
 #include "node/resources.h"
 
 #include <errno.h>

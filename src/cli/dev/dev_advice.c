@@ -6,13 +6,13 @@
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): program_invocation_name
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/dev/dev.h"
 #include "config/address.h"
 #include "config/shell_command.h"
-#include "fs/files.h"
-#include "node/starting/nearby_data.h"
+#include "node/start/nearby_data.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,6 +6,7 @@
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/dev/dev.h"
@@ -13,7 +14,6 @@
 #include "config/machine.h"
 #include "config/members.h"
 #include "config/zpl.h"
-#include "fs/files.h"
 
 #include <ctype.h>
 #include <errno.h>

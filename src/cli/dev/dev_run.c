@@ -8,13 +8,13 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/dev/dev.h"
 #include "cli/terminal/terminal.h"
 #include "config/shell_command.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -9,6 +9,7 @@
  * With --if-absent each key is a condition of its batch, which is resent without those that exist.
  */
 #include "base/digest.h"
+#include "base/fs/files.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/plural.h"
@@ -18,7 +19,6 @@
 #include "cli/import/import_etcd.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
-#include "fs/files.h"
 
 #include <signal.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 #include "cli/import/import_check.h"
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/console.h"
 #include "client/request.h"
-#include "fs/files.h"
 
 enum { LOCKS_SHOWN = 10 };
 

@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "client/request.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 /* A put with an expired lease would fail its whole batch. Each lease is looked up only once. */
 int import_etcd_find_lease(struct import_etcd *etcd, uint64_t lease, bool *out_is_live)

@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/console.h"
-#include "wire/reader.h"
+#include "protocol/wire/reader.h"
 
 // The flags by which Consul's library and `consul lock` mark their keys.
 static const uint64_t CONSUL_LOCK = 0x2ddccbc058a50c18;

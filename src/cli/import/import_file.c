@@ -1,12 +1,12 @@
 /*
  * import_file.c - tracks only brackets and quotes, to find the end of an object. The JSON parser of
- * src/wire then parses the object.
+ * src/protocol/wire then parses the object.
  */
 #include "cli/import/import_file.h"
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 enum {
     // A 1.5 MiB value escaped as \u0001, plus other fields.

@@ -10,9 +10,9 @@
 #include "base/alloc.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/commands.h"
-#include "fs/files.h"
 
 #include <dirent.h>
 #include <errno.h>

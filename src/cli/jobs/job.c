@@ -3,9 +3,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/commands.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
  * With the key, the process does not yet hold the lock: it first waits for the clients of etcd's
  * API that came earlier, and for a holder whose key another client has deleted (K17).
  */
-#include "api/lock.h"
+#include "protocol/api/lock.h"
 #include "base/clock.h"
 #include "base/entropy.h"
 #include "base/extremes.h"

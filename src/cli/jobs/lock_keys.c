@@ -1,10 +1,10 @@
 #include "cli/jobs/lock_keys.h"
 
-#include "api/lock.h"
 #include "base/extremes.h"
 #include "base/text.h"
 #include "cli/console.h"
 #include "client/request.h"
+#include "protocol/api/lock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

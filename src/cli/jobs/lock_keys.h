@@ -1,6 +1,6 @@
 /*
- * lock_keys.h - the requests with which `consens lock` writes its keys (api/lock.h), and finds the
- * clients of etcd's API that compete for the same name.
+ * lock_keys.h - the requests with which `consens lock` writes its keys (protocol/api/lock.h), and
+ * finds the clients of etcd's API that compete for the same name.
  *
  * Thread: main only, except for lock_keys_may_compete().
  */

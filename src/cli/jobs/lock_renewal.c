@@ -1,9 +1,9 @@
 #include "cli/jobs/lock_renewal.h"
 
-#include "api/lock.h"
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "cli/console.h"
+#include "protocol/api/lock.h"
 
 #include <string.h>
 

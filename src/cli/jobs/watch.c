@@ -24,7 +24,7 @@
 #include "cli/terminal/terminal.h"
 #include "client/client.h"
 #include "client/link.h"
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -10,7 +10,7 @@
 #ifndef CONSENS_CLI_JOBS_WATCH_QUEUE_H
 #define CONSENS_CLI_JOBS_WATCH_QUEUE_H
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <bsd/sys/queue.h>
 

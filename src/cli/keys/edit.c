@@ -2,6 +2,7 @@
  * edit.c - `consens edit KEY`: opens the value in an editor and writes it back with a
  * compare-and-swap. If that fails, the temporary file is kept so that no text is lost.
  */
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
@@ -9,7 +10,6 @@
 #include "cli/remote/input.h"
 #include "cli/remote/remote.h"
 #include "client/request.h"
-#include "fs/files.h"
 
 #include <dirent.h>
 #include <errno.h>

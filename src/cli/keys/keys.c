@@ -1,8 +1,9 @@
 /*
  * keys.c - `consens get`, `put`, `del` and the other commands that send one operation. Its row in
- * api/ops.h determines the arguments and the output.
+ * protocol/api/ops.h determines the arguments and the output.
  */
 #include "base/escape.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
@@ -13,7 +14,6 @@
 #include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
 #include "client/request.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <stdio.h>

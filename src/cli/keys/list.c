@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "base/plural.h"
 #include "base/text.h"
@@ -23,9 +24,8 @@
 #include "cli/spool.h"
 #include "cli/terminal/table.h"
 #include "cli/terminal/terminal.h"
-#include "fs/files.h"
-#include "kv/store/list_page.h"
-#include "node/starting/backup.h"
+#include "engine/kv/store/list_page.h"
+#include "node/start/backup.h"
 
 #include <string.h>
 #include <unistd.h>

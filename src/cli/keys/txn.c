@@ -1,7 +1,7 @@
 /*
  * txn.c - `consens txn`: runs a transaction given in the JSON format of POST /-/txn.
  */
-#include "wire/txn.h"
+#include "protocol/wire/txn.h"
 #include "base/alloc.h"
 
 #include "base/escape.h"
@@ -13,7 +13,7 @@
 #include "cli/remote/input.h"
 #include "cli/remote/items.h"
 #include "client/request.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #define CONSENS_CLI_REMOTE_ACCOUNT_H
 
 #include "base/error.h"
-#include "wire/password.h"
+#include "protocol/wire/password.h"
 
 struct account_text {
     char name[LIMIT_USER_NAME_BYTES + 1]; // "": none was given

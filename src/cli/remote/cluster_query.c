@@ -6,7 +6,7 @@
 #include "cli/remote/cluster_query.h"
 
 #include "client/discovery.h"
-#include "wire/endpoints.h"
+#include "protocol/wire/endpoints.h"
 
 enum { PROBE_MS = 2000 }; // the delay for each node that is down
 

@@ -14,7 +14,7 @@
 #include "cli/console.h"
 #include "cli/remote/sources.h"
 #include "cli/remote/url.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <poll.h>
 #include <signal.h>

@@ -1,8 +1,8 @@
 #include "cli/remote/input.h"
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/terminal/terminal.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /*
- * items.h - converts the items and results of libconsens into the forms that src/wire encodes, so
- * that the command line prints the same JSON as the HTTP API.
+ * items.h - converts the items and results of libconsens into the forms that src/protocol/wire
+ * encodes, so that the command line prints the same JSON as the HTTP API.
  *
  * Thread: any.
  */
 #ifndef CONSENS_CLI_REMOTE_ITEMS_H
 #define CONSENS_CLI_REMOTE_ITEMS_H
 
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 #include <consens/client.h>
 

@@ -11,7 +11,7 @@
 #include "cli/remote/sources.h"
 #include "cli/terminal/terminal.h"
 #include "client/request.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -7,12 +7,12 @@
 #ifndef CONSENS_CLI_REMOTE_REMOTE_H
 #define CONSENS_CLI_REMOTE_REMOTE_H
 
-#include "api/options.h"
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "cli/remote/target.h"
 #include "config/environment.h"
 #include "config/value.h"
+#include "protocol/api/options.h"
 
 #include <consens/client.h>
 #include <jansson.h>
@@ -77,7 +77,7 @@ struct remote {
     bool is_quiet;     // --quiet
     bool at_most_once; // --at-most-once
     bool is_forced;    // --force
-    // The options of api/options.h with an argument (NULL: not given), and those without.
+    // The options of protocol/api/options.h with an argument (NULL: not given), and those without.
     const char *values[OPTION_COUNT];
     bool flags[OPTION_COUNT];
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
@@ -114,8 +114,8 @@ size_t remote_list_options(const struct cli_command *command,
 /* Sets the options that apply to the request. False: one is invalid, and an error was printed. */
 bool remote_set_options(const struct remote *remote, consens_request_t *request);
 /*
- * Applies api/prefix.h, with --end, --partial and --all, to a prefix that no node checks. False: it
- * is refused, and an error was printed.
+ * Applies protocol/api/prefix.h, with --end, --partial and --all, to a prefix that no node checks.
+ * False: it is refused, and an error was printed.
  */
 bool remote_check_prefix(const struct remote *remote, const char *prefix);
 /* Keeps *number if the option is not given. False: it is invalid, and an error was printed. */

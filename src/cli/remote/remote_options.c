@@ -1,6 +1,7 @@
 /*
  * remote_options.c - the options and arguments of commands that send requests. They follow from
- * the tables in api/ops.h and api/options.h, and so do their help and their completion.
+ * the tables in protocol/api/ops.h and protocol/api/options.h, and so do their help and their
+ * completion.
  */
 #include "base/check.h"
 #include "base/log.h"

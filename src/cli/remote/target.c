@@ -1,8 +1,8 @@
 /* target.c - decides which cluster a command reaches, and with which credential. */
 #include "cli/remote/target.h"
 
-#include "api/accounts.h"
 #include "base/check.h"
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
@@ -16,7 +16,7 @@
 #include "config/members.h"
 #include "config/settings.h"
 #include "config/variables.h"
-#include "fs/files.h"
+#include "protocol/api/accounts.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -19,7 +19,7 @@
 #include "cli/remote/account.h"
 #include "client/credential.h"
 #include "client/endpoints.h"
-#include "crypto/secret.h"
+#include "net/crypto/secret.h"
 
 struct target_options {
     const char *endpoints;        // --endpoints

@@ -1,7 +1,7 @@
 #include "cli/remote/url.h"
 
 #include "config/members.h"
-#include "wire/in_json.h"
+#include "protocol/wire/in_json.h"
 
 #include <stdarg.h>
 #include <stdio.h>

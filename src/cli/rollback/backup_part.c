@@ -1,7 +1,7 @@
 #include "cli/rollback/backup_part.h"
 
 #include "base/extremes.h"
-#include "wire/undo.h"
+#include "protocol/wire/undo.h"
 
 struct part {
     const struct backup *backup;

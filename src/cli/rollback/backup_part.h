@@ -1,14 +1,14 @@
 /*
  * backup_part.h - cuts a loaded backup into the parts that a node compares with its own keys: the
- * option `state` of the operation undo (wire/undo.h).
+ * option `state` of the operation undo (protocol/wire/undo.h).
  *
  * Thread: main only.
  */
 #ifndef CONSENS_CLI_ROLLBACK_BACKUP_PART_H
 #define CONSENS_CLI_ROLLBACK_BACKUP_PART_H
 
-#include "api/range.h"
-#include "node/starting/backup.h"
+#include "node/start/backup.h"
+#include "protocol/api/range.h"
 
 /*
  * Appends the part of the range after the key `after` (empty: the first part), with the owners

@@ -1,6 +1,6 @@
 /*
- * pages.h - goes through the pages of an undo (wire/undo.h). Some node that has the history plans
- * each page, and any node takes its transaction.
+ * pages.h - goes through the pages of an undo (protocol/wire/undo.h). Some node that has the
+ * history plans each page, and any node takes its transaction.
  *
  * Functions that return an int return CLI_OK, or the exit code of a printed error.
  *

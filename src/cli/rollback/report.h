@@ -7,7 +7,7 @@
 #define CONSENS_CLI_ROLLBACK_REPORT_H
 
 #include "cli/remote/remote.h"
-#include "wire/undo.h"
+#include "protocol/wire/undo.h"
 
 struct rollback_report { // zero at first, except for `remote`
     const struct remote *remote;

@@ -1,6 +1,6 @@
 /*
  * rollback.c - `consens rollback` and `consens undo`. Both are clients of the operation undo, which
- * decides what happens to each key (kv/undo/plan.h). They only name different revisions.
+ * decides what happens to each key (engine/kv/undo/plan.h). They only name different revisions.
  */
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,13 +1,13 @@
 /* etcd.c - `consens etcd`, and the program under the name etcd: a node from etcd's settings. */
 #include "cli/commands.h"
 
+#include "base/fs/files.h"
 #include "base/log.h"
 #include "cli/console.h"
 #include "config/etcd/apply.h"
 #include "config/etcd/urls.h"
-#include "fs/files.h"
 #include "node/server.h"
-#include "node/swap/takeover.h"
+#include "node/takeover/takeover.h"
 
 #include <errno.h>
 #include <fcntl.h>

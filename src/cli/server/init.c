@@ -1,6 +1,7 @@
 /*
  * init.c - `consens init` writes the files of a secure cluster; `consens ca` prints its CA file.
  */
+#include "base/fs/files.h"
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -12,8 +13,7 @@
 #include "config/address.h"
 #include "config/members.h"
 #include "config/schema.h"
-#include "crypto/authority.h"
-#include "fs/files.h"
+#include "net/crypto/authority.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,13 +3,13 @@
  * processes at once.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): renameat2, mkostemp
+#include "base/fs/files.h"
 #include "base/hex.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/output.h"
 #include "cli/remote/input.h"
-#include "crypto/authority.h"
-#include "fs/files.h"
+#include "net/crypto/authority.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
  * members.h - the members of a node that was started as etcd, and the secret of its peers.
  *
  * settings_load() yields only the own node, because the directory decides which list counts
- * (node/swap/takeover.h). That code calls these functions, in this order.
+ * (node/takeover/takeover.h). That code calls these functions, in this order.
  *
  * Thread: main, before the node runs.
  */

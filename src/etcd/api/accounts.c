@@ -2,9 +2,9 @@
  * accounts.c - the calls of the Auth service that change or read users and roles. Each is one
  * native request, and the service hashes passwords.
  */
-#include "api/login.h"
 #include "etcd/api/handlers.h"
-#include "wire/auth_change.h"
+#include "protocol/api/login.h"
+#include "protocol/wire/auth_change.h"
 
 #include <openssl/evp.h>
 

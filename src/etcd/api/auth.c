@@ -3,10 +3,10 @@
  * token. On a cluster with a secret, the password may also be a token of the named user, which the
  * response then returns.
  */
-#include "api/login.h"
-#include "api/token.h"
 #include "base/check.h"
 #include "etcd/api/handlers.h"
+#include "protocol/api/login.h"
+#include "protocol/api/token.h"
 
 struct login {
     const char *name;

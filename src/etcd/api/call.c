@@ -8,9 +8,9 @@
 #include "base/block_cache.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/limits/memory.h"
+#include "base/limits/resources.h"
 #include "front/inproc/inproc.h"
-#include "limits/memory.h"
-#include "limits/resources.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -10,12 +10,12 @@
 #ifndef CONSENS_ETCD_API_CALL_H
 #define CONSENS_ETCD_API_CALL_H
 
-#include "api/request.h"
-#include "api/response.h"
-#include "crypto/credential.h"
 #include "etcd/api/counters.h"
 #include "etcd/api/etcd.h"
 #include "etcd/api/failure.h"
+#include "net/crypto/credential.h"
+#include "protocol/api/request.h"
+#include "protocol/api/response.h"
 
 struct etcd {
     void *zmq_context;
@@ -124,7 +124,7 @@ struct memo *call_memo(const struct etcd_call *call);
 
 /* Declares that the call holds this much memory in total. */
 void call_count(struct etcd_call *call, uint64_t bytes);
-/* Likewise, if the budget (limits/memory.h) has room for it. */
+/* Likewise, if the budget (base/limits/memory.h) has room for it. */
 bool call_try_hold(struct etcd_call *call, uint64_t bytes);
 /* Likewise; without room, it ends the call. */
 bool call_hold(struct etcd_call *call, uint64_t bytes);

@@ -1,9 +1,9 @@
 /* call_credential.c - finds the credential of a call in its token and its certificate. */
-#include "api/login.h"
-#include "api/token.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "etcd/api/call.h"
+#include "protocol/api/login.h"
+#include "protocol/api/token.h"
 
 static struct cs_view without_scheme(struct cs_view field)
 {

@@ -3,14 +3,14 @@
  * engine's report on the node and the members, and passes that to its `finish` function. MemberAdd
  * only makes a reservation, which becomes a member when the new node joins.
  */
-#include "wire/cluster.h"
+#include "protocol/wire/cluster.h"
 
 #include "base/check.h"
 #include "base/entropy.h"
 #include "base/extremes.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/member_urls.h"
-#include "wire/member_entry.h"
+#include "protocol/wire/member_entry.h"
 
 struct query {       // the state of a call that needs the node's report
     bool needs_root; // although its method does not

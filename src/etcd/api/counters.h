@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "etcd/api/etcd.h"
-#include "wire/exposition.h"
+#include "protocol/wire/exposition.h"
 
 struct etcd_call;
 

@@ -5,7 +5,7 @@
  */
 #include "etcd/api/deferred_reads.h"
 
-#include "api/range.h"
+#include "protocol/api/range.h"
 
 static bool is_range(const Pb__Step *step)
 {

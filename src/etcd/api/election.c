@@ -2,12 +2,12 @@
  * election.c - the calls of the Lock and Election services that do not join the queue (lock.c):
  * Unlock, Proclaim and Resign change a contender's key. Leader and Observe report the first one.
  */
-#include "api/txn.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/keys.h"
 #include "etcd/api/lock_queue.h"
-#include "wire/client_response.h"
-#include "wire/txn.h"
+#include "protocol/api/txn.h"
+#include "protocol/wire/client_response.h"
+#include "protocol/wire/txn.h"
 
 /* ---- Unlock, Proclaim and Resign ---- */
 

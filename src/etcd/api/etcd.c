@@ -4,7 +4,7 @@
 #include "etcd/api/call.h"
 #include "etcd/api/handlers.h"
 #include "etcd/file/export_thread.h"
-#include "wire/cluster.h"
+#include "protocol/wire/cluster.h"
 
 #include <stdlib.h>
 

@@ -12,11 +12,11 @@
 #ifndef CONSENS_ETCD_API_ETCD_H
 #define CONSENS_ETCD_API_ETCD_H
 
-#include "api/request.h"
 #include "base/progress.h"
 #include "base/stream_mux.h"
 #include "config/settings.h"
 #include "etcd/proto/chunked_pack.h"
+#include "protocol/api/request.h"
 
 /*
  * The release of etcd whose behavior clients may rely on. They check only lower bounds: Go's client
@@ -87,7 +87,8 @@ const struct etcd_method *etcd_method_of_json(struct cs_view path);
 
 /* Calls for pages. They have no paths, take an empty request, and respond through extend(). */
 extern const struct etcd_method etcd_metrics_page; // Prometheus's text format
-// One byte of enum cluster_problem (wire/cluster.h). Only the full probe finds PROBLEM_UNREADY.
+// One byte of enum cluster_problem (protocol/wire/cluster.h). Only the full probe finds
+// PROBLEM_UNREADY.
 extern const struct etcd_method etcd_local_probe;
 extern const struct etcd_method etcd_full_probe;
 // A native backup. These announce its size, and pause while the sink is full.

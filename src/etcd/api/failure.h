@@ -6,10 +6,10 @@
 #ifndef CONSENS_ETCD_API_FAILURE_H
 #define CONSENS_ETCD_API_FAILURE_H
 
-#include "api/access.h"
-#include "api/accounts.h"
-#include "api/response.h"
 #include "etcd/api/etcd.h"
+#include "protocol/api/access.h"
+#include "protocol/api/accounts.h"
+#include "protocol/api/response.h"
 
 struct failure {
     enum etcd_code code; // ETCD_OK: none

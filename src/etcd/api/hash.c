@@ -9,8 +9,8 @@
 #include "base/digest.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/scan.h"
-#include "wire/client_response.h"
-#include "wire/cluster.h"
+#include "protocol/wire/client_response.h"
+#include "protocol/wire/cluster.h"
 
 enum { RESTARTS_MAX = 3 };
 

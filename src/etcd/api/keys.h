@@ -6,9 +6,9 @@
 #ifndef CONSENS_ETCD_API_KEYS_H
 #define CONSENS_ETCD_API_KEYS_H
 
-#include "api/range.h"
-#include "api/response.h"
 #include "etcd/proto/message.h"
+#include "protocol/api/range.h"
+#include "protocol/api/response.h"
 
 /*
  * Returns the native range with exactly the keys that etcd's `key` and `range_end` cover. Without

@@ -4,7 +4,7 @@
 #include "base/alloc.h"
 #include "base/entropy.h"
 #include "etcd/api/handlers.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <bsd/sys/queue.h>
 #include <stdlib.h>

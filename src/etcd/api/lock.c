@@ -16,12 +16,12 @@
  *   - A write is marked for undo only if its condition proves that nobody holds the lock with that
  *     key: the key is missing, an older one exists, or its last write is a marked one of this call.
  *   - When a call ends without the lock, the engine deletes the key if its last write is a marked
- *     one of that call (service/keys/lock_undo.h).
+ *     one of that call (engine/service/keys/lock_undo.h).
  */
 #include "base/entropy.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/lock_queue.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <stdio.h>
 

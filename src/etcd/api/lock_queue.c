@@ -5,7 +5,7 @@
  */
 #include "etcd/api/lock_queue.h"
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 enum { NAME_BYTES_MAX = LIMIT_KEY_BYTES - (sizeof "/-8000000000000000" - 1) };
 

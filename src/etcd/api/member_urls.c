@@ -9,8 +9,8 @@
 #include "config/etcd/urls.h"
 #include "config/members.h"
 #include "config/shell_command.h"
-#include "wire/announcement.h"
-#include "wire/member_entry.h"
+#include "protocol/wire/announcement.h"
+#include "protocol/wire/member_entry.h"
 
 #include <strings.h>
 

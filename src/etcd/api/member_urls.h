@@ -12,7 +12,7 @@
 
 #include "config/local_address.h"
 #include "etcd/api/call.h"
-#include "wire/cluster.h"
+#include "protocol/wire/cluster.h"
 
 struct member_urls { // "": none
     char client[SETTINGS_TEXT_BYTES];

@@ -1,8 +1,8 @@
 /*
  * methods.c - the table of all methods of etcd's v3 API, whether they are offered or not.
  */
-#include "api/accounts.h"
 #include "etcd/api/handlers.h"
+#include "protocol/api/accounts.h"
 
 #define KV          "/etcdserverpb.KV/"
 #define LEASE       "/etcdserverpb.Lease/"

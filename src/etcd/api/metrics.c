@@ -4,9 +4,9 @@
  */
 #include "base/check.h"
 #include "etcd/api/handlers.h"
-#include "wire/cluster.h"
-#include "wire/exposition.h"
-#include "wire/process_metrics.h"
+#include "protocol/wire/cluster.h"
+#include "protocol/wire/exposition.h"
+#include "protocol/wire/process_metrics.h"
 
 #include <inttypes.h>
 #include <stdio.h>

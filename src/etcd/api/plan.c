@@ -9,7 +9,7 @@
 #include "etcd/api/checks.h"
 #include "etcd/api/range_response.h"
 #include "etcd/api/writes.h"
-#include "wire/branches.h"
+#include "protocol/wire/branches.h"
 
 /* ---- paths ---- */
 

@@ -3,8 +3,8 @@
  *
  * etcd evaluates all compares before the first write, so a txn takes one path, with a decision for
  * every txn on it that has compares.
- * In the native form (api/txn.h), the compares of each txn are a branch whose outcome guards its
- * steps:
+ * In the native form (protocol/api/txn.h), the compares of each txn are a branch whose outcome
+ * guards its steps:
  *
  *   if A {if B X else Y} else Z      1. A;  2. if 1 held, B: X;  3. if 2 failed: Y;  if 1 failed: Z
  *
@@ -29,7 +29,10 @@ struct plan_terms {
     bool has_account;
 };
 
-/* Checks the txn, and puts its log form (wire/branches.h) into the empty buffer `out_packed`. */
+/*
+ * Checks the txn, and puts its log form (protocol/wire/branches.h) into the empty buffer
+ * `out_packed`.
+ */
 struct failure plan_make(const Pb__TxnRequest *txn,
                          struct plan_terms terms,
                          struct arena *arena,

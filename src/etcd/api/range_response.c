@@ -7,7 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/extremes.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <stdlib.h>
 

@@ -11,9 +11,9 @@
 #ifndef CONSENS_ETCD_API_RANGE_RESPONSE_H
 #define CONSENS_ETCD_API_RANGE_RESPONSE_H
 
-#include "api/request.h"
 #include "etcd/api/keys.h"
 #include "etcd/proto/chunked_pack.h"
+#include "protocol/api/request.h"
 
 struct range_response {
     const Pb__RangeRequest *request;

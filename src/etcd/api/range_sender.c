@@ -6,8 +6,8 @@
 #include "etcd/api/range_sender.h"
 
 #include "base/clock.h"
-#include "limits/memory.h"
-#include "limits/resources.h"
+#include "base/limits/memory.h"
+#include "base/limits/resources.h"
 
 #include <inttypes.h>
 

@@ -21,7 +21,7 @@ struct range_sender { // starts zeroed
     struct chunked_pack_gap *next_gap;
     size_t next_index;  // of the scan's ranges
     uint64_t row_bytes; // of the ranges and the frame
-    bool has_asked;     // for the engine's warning (service/keys/revision_pins.h)
+    bool has_asked;     // for the engine's warning (engine/service/keys/revision_pins.h)
     bool is_warned;
     bool is_paused;
     uint64_t refused_ms; // since when the engine has had no memory for a page; 0: it has

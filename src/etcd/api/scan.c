@@ -5,8 +5,8 @@
 #include "etcd/api/scan.h"
 
 #include "base/clock.h"
-#include "limits/memory.h"
-#include "limits/resources.h"
+#include "base/limits/memory.h"
+#include "base/limits/resources.h"
 
 #include <inttypes.h>
 

@@ -4,8 +4,9 @@
  * range_sender.h reads its pairs again.
  *
  * Only the first page may need a quorum. The others are local reads of its revision, which the
- * engine keeps for them (service/keys/revision_pins.h). If the history loses it anyway, the caller
- * begins again, unless the client has named that revision. So it does after a wait for memory.
+ * engine keeps for them (engine/service/keys/revision_pins.h). If the history loses it anyway, the
+ * caller begins again, unless the client has named that revision. So it does after a wait for
+ * memory.
  *
  * Thread: that of the call's link.
  */

@@ -6,9 +6,9 @@
  * The page /-/snapshot passes the native backup on unchanged, one part at a time.
  */
 #include "base/clock.h"
+#include "base/limits/resources.h"
 #include "etcd/api/handlers.h"
 #include "etcd/file/export_thread.h"
-#include "limits/resources.h"
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot

@@ -2,7 +2,7 @@
 #include "etcd/api/status_pages.h"
 
 #include "etcd/api/call.h"
-#include "wire/password.h"
+#include "protocol/wire/password.h"
 
 /*
  * A login needs a quorum, and the status matters most without one. So these pages also take a

@@ -11,7 +11,7 @@
 #include "etcd/api/plan.h"
 #include "etcd/api/range_sender.h"
 #include "etcd/api/writes.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 struct txn_state {
     const Pb__TxnRequest *request;

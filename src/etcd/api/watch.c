@@ -12,11 +12,11 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/limits/memory.h"
 #include "base/tree.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/keys.h"
 #include "etcd/api/watch_events.h"
-#include "limits/memory.h"
 
 #include <stdlib.h>
 

@@ -6,10 +6,10 @@
 #include "etcd/api/watch_events.h"
 
 #include "base/check.h"
+#include "base/limits/memo.h"
 #include "etcd/api/keys.h"
 #include "etcd/proto/json.h"
-#include "limits/memo.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 // Items up to this size need no fragments: as events they are less than three times as large.
 // Larger ones take a turn of the engine for each watcher, so they would rarely meet in the cache.

@@ -1,7 +1,7 @@
 /* writes.c - converts Put and DeleteRange and their results, alone or as steps of a txn. */
 #include "etcd/api/writes.h"
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 struct operation writes_put_operation(const Pb__PutRequest *put)
 {

@@ -7,9 +7,9 @@
 #ifndef CONSENS_ETCD_API_WRITES_H
 #define CONSENS_ETCD_API_WRITES_H
 
-#include "api/request.h"
 #include "etcd/api/failure.h"
 #include "etcd/api/keys.h"
+#include "protocol/api/request.h"
 
 /* The request has passed its checks (checks.h). The result points into the arguments. */
 struct operation writes_put_operation(const Pb__PutRequest *put);

@@ -5,10 +5,10 @@
 #include "etcd/file/auth_rows.h"
 
 #include "base/alloc.h"
+#include "engine/kv/auth/account_records.h"
+#include "engine/kv/records/record.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/rows.h"
-#include "kv/auth/account_records.h"
-#include "kv/records/record.h"
 
 #include <stdlib.h>
 

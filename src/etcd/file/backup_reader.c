@@ -6,7 +6,7 @@
 #include "etcd/file/backup_reader.h"
 
 #include "base/alloc.h"
-#include "limits/memory.h"
+#include "base/limits/memory.h"
 
 #include <stdlib.h>
 

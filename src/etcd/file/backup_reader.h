@@ -11,7 +11,7 @@
 
 #include "base/error.h"
 #include "base/progress_bar.h"
-#include "snapshot/reader.h"
+#include "engine/snapshot/reader.h"
 
 #include <stdatomic.h>
 

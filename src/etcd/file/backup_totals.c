@@ -6,7 +6,7 @@
 #include "etcd/file/backup_totals.h"
 
 #include "base/alloc.h"
-#include "kv/records/record.h"
+#include "engine/kv/records/record.h"
 
 #include <stdlib.h>
 

@@ -10,8 +10,8 @@
 #ifndef CONSENS_ETCD_FILE_BACKUP_TOTALS_H
 #define CONSENS_ETCD_FILE_BACKUP_TOTALS_H
 
+#include "engine/kv/kv.h"
 #include "etcd/file/auth_rows.h"
-#include "kv/kv.h"
 
 // The first range of ids that is tried.
 #define BACKUP_TOTALS_FIRST_LEASE ((uint64_t)0x636e73 << BACKUP_READER_PLACE_BITS)

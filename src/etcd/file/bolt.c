@@ -5,8 +5,8 @@
 #include "etcd/file/bolt.h"
 
 #include "base/check.h"
+#include "base/fs/files.h"
 #include "etcd/file/layout.h"
-#include "fs/files.h"
 
 #include <stdarg.h>
 #include <stdio.h>

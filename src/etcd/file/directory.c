@@ -6,8 +6,8 @@
 #include "etcd/file/directory.h"
 
 #include "base/digest.h"
+#include "base/fs/files.h"
 #include "etcd/file/layout.h"
-#include "fs/files.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -8,12 +8,12 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/limits/resources.h"
 #include "base/spare.h"
+#include "engine/kv/records/record.h"
+#include "engine/snapshot/file.h"
+#include "engine/wal/snapshot_files.h"
 #include "etcd/file/writer.h"
-#include "kv/records/record.h"
-#include "limits/resources.h"
-#include "snapshot/file.h"
-#include "wal/snapshot_files.h"
 
 #include <limits.h>
 #include <openssl/crypto.h>

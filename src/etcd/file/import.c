@@ -7,9 +7,9 @@
 #include "base/escape.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "engine/kv/records/import.h"
 #include "etcd/file/latest_rows.h"
 #include "etcd/file/layout.h"
-#include "kv/records/import.h"
 
 enum {
     MS_PER_S = 1000,

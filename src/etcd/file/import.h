@@ -8,9 +8,9 @@
 #define CONSENS_ETCD_FILE_IMPORT_H
 
 #include "base/progress_bar.h"
+#include "engine/kv/kv.h"
 #include "etcd/file/bolt.h"
 #include "etcd/file/survey.h"
-#include "kv/kv.h"
 
 enum { ETCD_IMPORT_TIME_MS = 1 }; // the log time of an imported state
 

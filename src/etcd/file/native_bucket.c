@@ -5,10 +5,10 @@
  */
 #include "etcd/file/native_bucket.h"
 
+#include "engine/kv/records/load.h"
+#include "engine/kv/records/record.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/rows.h"
-#include "kv/records/load.h"
-#include "kv/records/record.h"
 
 /* etcd keeps the bucket but never updates it, so any later transaction makes it stale. */
 bool native_bucket_is_valid(struct bolt *bolt)

@@ -2,9 +2,9 @@
  * native_bucket.h - the bucket `consens`, which holds all of a backup that etcd's buckets cannot.
  * With it, a file in etcd's format yields the same state as the backup that it was made from.
  *
- *   'h'                          the backup's header (snapshot/head.c)
- *   'r', place 8                 a record (kv/records/record.h) that is no item, in the backup's
- *                                order;
+ *   'h'                          the backup's header (engine/snapshot/head.c)
+ *   'r', place 8                 a record (engine/kv/records/record.h) that is no item, in the
+ *                                backup's order;
  *                                AUTH lacks its key
  *   't', the key's row in `key`  of an item with a TTL or an owner: ttl (ms) 8; deadline (log time,
  *                                ms) 8, both little endian; the owner. Its lease only serves etcd.
@@ -19,9 +19,9 @@
 #define CONSENS_ETCD_FILE_NATIVE_BUCKET_H
 
 #include "base/progress_bar.h"
+#include "engine/kv/kv.h"
+#include "engine/snapshot/head.h"
 #include "etcd/file/bolt.h"
-#include "kv/kv.h"
-#include "snapshot/head.h"
 
 #define NATIVE_BUCKET "consens"
 

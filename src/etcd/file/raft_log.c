@@ -5,8 +5,8 @@
  */
 #include "etcd/file/raft_log.h"
 
+#include "base/fs/files.h"
 #include "etcd/file/message.h"
-#include "fs/files.h"
 
 #include <errno.h>
 #include <pthread.h>

@@ -6,8 +6,8 @@
 #ifndef CONSENS_ETCD_FILE_ROWS_H
 #define CONSENS_ETCD_FILE_ROWS_H
 
+#include "engine/kv/auth/accounts.h"
 #include "etcd/file/bolt.h"
-#include "kv/auth/accounts.h"
 
 struct etcd_change {
     uint64_t revision;

@@ -7,11 +7,11 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "engine/kv/auth/account_records.h"
+#include "engine/kv/records/record.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
-#include "kv/auth/account_records.h"
-#include "kv/records/record.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #ifndef CONSENS_ETCD_FILE_SURVEY_H
 #define CONSENS_ETCD_FILE_SURVEY_H
 
-#include "api/accounts.h"
+#include "protocol/api/accounts.h"
 
 enum {
     SURVEY_EXCERPT_BYTES = 120,

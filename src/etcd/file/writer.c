@@ -7,11 +7,11 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/limits/memory.h"
 #include "etcd/file/builder.h"
 #include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "etcd/file/sorter.h"
-#include "limits/memory.h"
 
 #include <openssl/evp.h>
 

@@ -2,15 +2,15 @@
  * writer.h - writes a backup as a snapshot of etcd: a stream of bytes, without a temporary file.
  * README.md describes its content.
  *
- * Thread: any. It blocks on the disk, and counts its memory in the budget (limits/memory.h).
+ * Thread: any. It blocks on the disk, and counts its memory in the budget (base/limits/memory.h).
  */
 #ifndef CONSENS_ETCD_FILE_WRITER_H
 #define CONSENS_ETCD_FILE_WRITER_H
 
 #include "base/error.h"
 #include "base/progress_bar.h"
+#include "engine/snapshot/reader.h"
 #include "etcd/file/layout.h"
-#include "snapshot/reader.h"
 
 #include <stdatomic.h>
 

@@ -4,7 +4,7 @@
 #include "etcd/gateway/errors.h"
 
 #include "base/json.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 static const int statuses[] = {
     [ETCD_OK] = 200,

@@ -7,7 +7,7 @@
 #define CONSENS_ETCD_GATEWAY_ERRORS_H
 
 #include "etcd/api/etcd.h"
-#include "net/refusal.h"
+#include "net/http/refusal.h"
 
 #define GATEWAY_JSON_FIELDS "Content-Type: application/json\r\n"
 

@@ -13,9 +13,9 @@
 #include "etcd/gateway/json_call.h"
 #include "etcd/gateway/paths.h"
 #include "etcd/gateway/stream.h"
-#include "net/host.h"
-#include "wire/cluster.h"
-#include "wire/password.h"
+#include "net/http/host.h"
+#include "protocol/wire/cluster.h"
+#include "protocol/wire/password.h"
 
 #include <stdlib.h>
 
@@ -248,7 +248,7 @@ static bool is_listed(const struct settings *settings, struct cs_view origin)
     return is_found;
 }
 
-/* Without that flag, no page of another site may (net/host.h). */
+/* Without that flag, no page of another site may (net/http/host.h). */
 static bool is_allowed_origin(const struct settings *settings,
                               const struct host_head *head)
 {

@@ -1,5 +1,5 @@
 /*
- * gateway.h - etcd's v3 API as JSON: a handler for net/http.h, whose context is a
+ * gateway.h - etcd's v3 API as JSON: a handler for net/http/http.h, whose context is a
  * struct gateway.
  *
  * Thread: main creates and destroys it; the handler runs on the server's threads.
@@ -8,7 +8,7 @@
 #define CONSENS_ETCD_GATEWAY_GATEWAY_H
 
 #include "etcd/api/etcd.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 extern const struct http_handler gateway_handler;
 

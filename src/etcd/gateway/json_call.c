@@ -5,12 +5,12 @@
 #include "etcd/gateway/json_call.h"
 
 #include "base/clock.h"
+#include "base/limits/memory.h"
 #include "base/text.h"
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/proto/json.h"
-#include "limits/memory.h"
-#include "net/host.h"
+#include "net/http/host.h"
 
 enum { FULL_BYTES = 64 * 1024 }; // of output, beyond which the next part waits
 

@@ -9,7 +9,7 @@
 #define CONSENS_ETCD_GATEWAY_JSON_CALL_H
 
 #include "etcd/api/etcd.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 struct json_call {         // must not move while it is open
     struct etcd_sink sink; // must come first

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "etcd/api/status_pages.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 static bool refuse_path(struct cs_view path, struct refusal *refusal)
 {

@@ -7,7 +7,7 @@
 #define CONSENS_ETCD_GATEWAY_PATHS_H
 
 #include "etcd/gateway/probes.h"
-#include "net/refusal.h"
+#include "net/http/refusal.h"
 
 #define PATHS_VERSION                                                                    \
     "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION       \

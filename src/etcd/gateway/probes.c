@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "etcd/gateway/errors.h"
-#include "wire/cluster.h"
+#include "protocol/wire/cluster.h"
 
 struct check {
     const char *root;

@@ -7,7 +7,7 @@
 #define CONSENS_ETCD_GATEWAY_PROBES_H
 
 #include "etcd/api/etcd.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 struct health_probe {
     uint32_t checks; // bits, by the rows of the table in probes.c

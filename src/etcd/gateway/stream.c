@@ -5,12 +5,12 @@
 #include "etcd/gateway/stream.h"
 
 #include "base/alloc.h"
+#include "base/limits/memory.h"
 #include "base/text.h"
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/gateway/json_call.h"
 #include "etcd/proto/json.h"
-#include "limits/memory.h"
 
 #include <stdlib.h>
 

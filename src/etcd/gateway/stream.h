@@ -8,7 +8,7 @@
 #define CONSENS_ETCD_GATEWAY_STREAM_H
 
 #include "etcd/api/etcd.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 /* Sends nothing until the server starts it. */
 struct http_stream *stream_open(struct etcd *etcd,

@@ -7,7 +7,7 @@
 #define CONSENS_ETCD_GRPC_EVICTION_H
 
 #include "etcd/grpc/state.h"
-#include "net/h2_connection.h"
+#include "net/http/h2_connection.h"
 
 struct grpc_client {
     struct grpc_session session;       // must come first

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/limits/descriptors.h"
 #include "base/log.h"
 #include "base/spare.h"
 #include "etcd/grpc/loop.h"
@@ -17,7 +18,6 @@
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/thread_state.h"
-#include "limits/descriptors.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>

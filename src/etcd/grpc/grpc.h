@@ -8,8 +8,8 @@
 
 #include "etcd/api/etcd.h"
 
-struct h2_connection; // net/h2_connection.h
-struct http_handler;  // net/http.h
+struct h2_connection; // net/http/h2_connection.h
+struct http_handler;  // net/http/http.h
 
 struct grpc_setup {
     struct etcd *etcd;

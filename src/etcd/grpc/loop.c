@@ -9,11 +9,11 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/extremes.h"
+#include "base/limits/starvation.h"
 #include "etcd/grpc/goaway.h"
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/thread_state.h"
-#include "limits/starvation.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>

@@ -11,9 +11,9 @@
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/stream_limits.h"
-#include "net/connection.h"
-#include "net/refusal.h"
-#include "net/render.h"
+#include "net/http/connection.h"
+#include "net/http/refusal.h"
+#include "net/http/render.h"
 
 #include <stdlib.h>
 

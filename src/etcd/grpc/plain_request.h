@@ -1,6 +1,6 @@
 /*
  * plain_request.h - a request that is not gRPC. It drives the handler that also serves HTTP/1.1 on
- * the etcd port (net/http.h), and takes the place of etcd's call in its stream.
+ * the etcd port (net/http/http.h), and takes the place of etcd's call in its stream.
  *
  * Thread: gRPC.
  */

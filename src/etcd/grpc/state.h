@@ -11,10 +11,10 @@
 #define CONSENS_ETCD_GRPC_STATE_H
 
 #include "base/limits.h"
+#include "base/limits/memory.h"
+#include "base/limits/socket_memory.h"
 #include "etcd/grpc/fields.h"
-#include "limits/memory.h"
-#include "limits/socket_memory.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -97,7 +97,8 @@ struct thread_state {
     size_t lasting_bytes;            // unsent output of lasting calls
     // Beyond this, such a call reads its link only when it has no output left.
     uint64_t lasting_bytes_max;
-    bool is_starved; // during a tick: a watcher waits for memory (limits/starvation.h)
+    // during a tick: a watcher waits for memory (base/limits/starvation.h)
+    bool is_starved;
     size_t memory_bytes;     // for MEMORY_TRANSFERS
     uint64_t standing_bytes; // of the sessions
     size_t strangers_bytes;  // the part of that in sessions that are not trusted

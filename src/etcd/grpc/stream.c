@@ -7,6 +7,7 @@
 #include "base/block_cache.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/limits/starvation.h"
 #include "etcd/api/failure.h"
 #include "etcd/grpc/goaway.h"
 #include "etcd/grpc/node_quotas.h"
@@ -14,8 +15,7 @@
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/stream_limits.h"
-#include "limits/starvation.h"
-#include "net/connection.h"
+#include "net/http/connection.h"
 
 enum {
     RESPONSES_MAX = 256, // of a lasting call's link, in one turn

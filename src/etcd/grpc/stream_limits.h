@@ -8,7 +8,7 @@
 #define CONSENS_ETCD_GRPC_STREAM_LIMITS_H
 
 #include "etcd/grpc/state.h"
-#include "net/refusal.h"
+#include "net/http/refusal.h"
 
 enum granting { GRANT_GIVEN, GRANT_LATER, GRANT_REFUSED };
 

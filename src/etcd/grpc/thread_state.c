@@ -6,9 +6,9 @@
 
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/limits/memo.h"
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/stream.h"
-#include "limits/memo.h"
 
 #include <sys/epoll.h>
 #include <unistd.h>

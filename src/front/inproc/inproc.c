@@ -4,10 +4,10 @@
 #include "base/check.h"
 #include "base/socket.h"
 #include "base/tsan.h"
-#include "wire/bundle.h"
-#include "wire/caller.h"
-#include "wire/client_request.h"
-#include "wire/client_response.h"
+#include "protocol/wire/bundle.h"
+#include "protocol/wire/caller.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 
 #include <errno.h>
 #include <stdlib.h>

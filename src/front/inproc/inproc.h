@@ -10,9 +10,9 @@
 #ifndef CONSENS_FRONT_INPROC_INPROC_H
 #define CONSENS_FRONT_INPROC_INPROC_H
 
-#include "api/request.h"
-#include "api/response.h"
 #include "base/stream_mux.h"
+#include "protocol/api/request.h"
+#include "protocol/api/response.h"
 
 struct inproc;
 struct inproc_message;

@@ -1,13 +1,13 @@
 // admin.c - the small JSON endpoints under /-/.
 #include "base/json.h"
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
 #include "config/local_address.h"
 #include "config/members.h"
 #include "config/transport.h"
 #include "front/rest/endpoints.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
-#include "wire/endpoints.h"
-#include "wire/member_list.h"
+#include "protocol/wire/endpoints.h"
+#include "protocol/wire/member_list.h"
 
 // For operations whose response is JSON already.
 static bool forward(struct exchange *exchange, uint32_t operation)

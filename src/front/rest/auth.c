@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/log.h"
-#include "wire/password.h"
+#include "protocol/wire/password.h"
 
 #define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""
 #define HOW_TO_LOG_IN                                                                    \

@@ -3,8 +3,8 @@
  * a backup of any size needs little memory.
  */
 #include "base/clock.h"
+#include "base/limits/resources.h"
 #include "front/rest/endpoints.h"
-#include "limits/resources.h"
 
 #include <stdio.h>
 

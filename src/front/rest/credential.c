@@ -1,9 +1,9 @@
 #include "front/rest/credential.h"
 
-#include "api/token.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "wire/password.h"
+#include "protocol/api/token.h"
+#include "protocol/wire/password.h"
 
 struct authorization { // one header field
     bool is_ours;      // a part of it begins like a token

@@ -23,9 +23,9 @@
 #ifndef CONSENS_FRONT_REST_CREDENTIAL_H
 #define CONSENS_FRONT_REST_CREDENTIAL_H
 
-#include "crypto/credential.h"
-#include "net/http.h"
-#include "net/refusal.h"
+#include "net/crypto/credential.h"
+#include "net/http/http.h"
+#include "net/http/refusal.h"
 
 /*
  * Sets all of `out` but the address; a request without a credential leaves it alone. In

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/spare.h"
-#include "wire/exposition.h"
+#include "protocol/wire/exposition.h"
 
 #include <dirent.h>
 #include <pthread.h>
@@ -15,7 +15,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define LOG_PREFIX "log-" // of the log's files (wal/segment.c)
+#define LOG_PREFIX "log-" // of the log's files (engine/wal/segment.c)
 
 enum {
     PATIENCE_MS = 1000,

@@ -7,7 +7,7 @@
 #define CONSENS_FRONT_REST_HEAD_H
 
 #include "front/rest/accept.h"
-#include "net/host.h"
+#include "net/http/host.h"
 
 enum head_field {
     HEAD_HOST,

@@ -6,7 +6,7 @@
  */
 #include "front/rest/endpoints.h"
 #include "front/rest/json_request.h"
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 static bool read_arguments(struct exchange *exchange)
 {

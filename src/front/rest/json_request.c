@@ -1,17 +1,17 @@
 #include "front/rest/json_request.h"
 
-#include "api/options.h"
 #include "base/error.h"
 #include "base/text.h"
 #include "base/timestamp.h"
-#include "wire/arguments.h"
-#include "wire/in_json.h"
+#include "protocol/api/options.h"
+#include "protocol/wire/arguments.h"
+#include "protocol/wire/in_json.h"
 
 #define BYTES_HINT "a string, or {\"base64\": \"...\"}"
 // JavaScript rounds larger numbers before it sends them.
 #define EXACT_MAX ((INT64_C(1) << 53) - 1)
 
-enum { // after the options of api/options.h
+enum { // after the options of protocol/api/options.h
     FIELD_KEY = OPTION_COUNT,
     FIELD_VALUE,
     FIELD_BY,

@@ -2,9 +2,10 @@
  * json_request.h - translates the body of POST /-/json/VERB into the route's key and the options,
  * which the raw form takes from the URL and the header fields.
  *
- * The body is one object. Its fields are the options of the client protocol (api/options.h), and
- * "key" or "prefix", "value", "by" and "token". Generated clients send null, false, 0 or "" for a
- * field that is not set, so these leave an option unset, unless they are valid values of it.
+ * The body is one object. Its fields are the options of the client protocol
+ * (protocol/api/options.h), and "key" or "prefix", "value", "by" and "token". Generated clients
+ * send null, false, 0 or "" for a field that is not set, so these leave an option unset, unless
+ * they are valid values of it.
  *
  * Thread: any.
  */

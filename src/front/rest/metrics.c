@@ -1,11 +1,11 @@
 // metrics.c - GET /-/metrics: the engine's metrics, followed by those of HTTP, process and disk.
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
 #include "front/rest/disk_usage.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/rest_session.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
-#include "wire/exposition.h"
-#include "wire/process_metrics.h"
+#include "protocol/wire/exposition.h"
+#include "protocol/wire/process_metrics.h"
 
 static void write_version(struct cs_buffer *out, const struct rest *shared)
 {

@@ -1,20 +1,20 @@
 #include "front/rest/options.h"
 
-#include "api/options.h"
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/hex.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "protocol/api/options.h"
 
 #include <stddef.h>
 
-enum { // after those of api/options.h, the parameters that only HTTP has
+enum { // after those of protocol/api/options.h, the parameters that only HTTP has
     PARAMETER_IF_MATCH = OPTION_COUNT,
     PARAMETER_IF_NONE_MATCH,
     PARAMETER_TO,
     PARAMETER_PREFIX,
-    PARAMETER_SELECTOR, // of the request's operation (api/ops.h)
+    PARAMETER_SELECTOR, // of the request's operation (protocol/api/ops.h)
     PARAMETERS,
 };
 

@@ -1,6 +1,6 @@
 /*
- * options.h - parses the options of an HTTP request (api/options.h) from its query and its header
- * fields. An option may be given only once.
+ * options.h - parses the options of an HTTP request (protocol/api/options.h) from its query and its
+ * header fields. An option may be given only once.
  *
  * An unknown option is rejected by name. Otherwise a client that misspells ?ttl= would get 200 and
  * believe that the key expires.
@@ -10,11 +10,11 @@
 #ifndef CONSENS_FRONT_REST_OPTIONS_H
 #define CONSENS_FRONT_REST_OPTIONS_H
 
-#include "api/request.h"
 #include "front/rest/head.h"
 #include "front/rest/route.h"
 #include "front/rest/tags.h"
-#include "net/refusal.h"
+#include "net/http/refusal.h"
+#include "protocol/api/request.h"
 
 enum {
     OPTIONS_SNAPSHOT_MS = 600 * 1000, // the default timeout for creating a snapshot

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/paths.h"
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 bool read_serve_key(struct exchange *exchange)
 {

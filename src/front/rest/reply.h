@@ -6,8 +6,8 @@
 #ifndef CONSENS_FRONT_REST_REPLY_H
 #define CONSENS_FRONT_REST_REPLY_H
 
-#include "net/http.h"
-#include "net/refusal.h"
+#include "net/http/http.h"
+#include "net/http/refusal.h"
 
 #define REPLY_RETRY "retry: 1000\n\n" // an EventSource reconnects after so many ms
 

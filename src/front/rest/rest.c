@@ -7,7 +7,7 @@
 #include "front/rest/endpoints.h"
 #include "front/rest/json_request.h"
 #include "front/rest/rest_session.h"
-#include "wire/top_json.h"
+#include "protocol/wire/top_json.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #define CONSENS_FRONT_REST_REST_H
 
 #include "base/progress.h"
-#include "net/http.h"
+#include "net/http/http.h"
 
 /* Its context is the result of rest_new(). */
 extern const struct http_handler rest_handler;

@@ -12,10 +12,10 @@
 #ifndef CONSENS_FRONT_REST_ROUTE_H
 #define CONSENS_FRONT_REST_ROUTE_H
 
-#include "api/ops.h"
 #include "base/limits.h"
 #include "front/rest/assets.h"
-#include "net/refusal.h"
+#include "net/http/refusal.h"
+#include "protocol/api/ops.h"
 
 enum route_kind {
     ROUTE_KEY,

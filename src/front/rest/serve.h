@@ -8,13 +8,13 @@
 #ifndef CONSENS_FRONT_REST_SERVE_H
 #define CONSENS_FRONT_REST_SERVE_H
 
-#include "api/token.h"
 #include "base/json.h"
 #include "base/progress.h"
 #include "front/inproc/inproc.h"
 #include "front/rest/credential.h"
 #include "front/rest/options.h"
 #include "front/rest/reply.h"
+#include "protocol/api/token.h"
 
 #define SERVE_TIMED_OUT "this node did not respond in time"
 

@@ -5,9 +5,9 @@
  */
 #include "base/json.h"
 #include "base/text.h"
-#include "crypto/keyring.h"
 #include "front/rest/endpoints.h"
-#include "wire/user.h"
+#include "net/crypto/keyring.h"
+#include "protocol/wire/user.h"
 
 #include <openssl/crypto.h>
 

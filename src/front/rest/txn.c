@@ -1,10 +1,10 @@
-// txn.c - POST /-/txn. The body is the map of wire/txn.h in JSON.
-#include "wire/txn.h"
+// txn.c - POST /-/txn. The body is the map of protocol/wire/txn.h in JSON.
+#include "protocol/wire/txn.h"
 #include "base/alloc.h"
 #include "base/json.h"
 #include "front/rest/endpoints.h"
-#include "wire/in_json.h"
-#include "wire/response_json.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/response_json.h"
 
 #include <stdlib.h>
 

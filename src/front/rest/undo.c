@@ -1,13 +1,13 @@
 /*
- * undo.c - POST /-/undo: asks the engine for one page of an undo (wire/undo.h). With the option
- * `yes` it then writes the page, as a transaction of the same caller.
+ * undo.c - POST /-/undo: asks the engine for one page of an undo (protocol/wire/undo.h). With the
+ * option `yes` it then writes the page, as a transaction of the same caller.
  */
-#include "wire/undo.h"
+#include "protocol/wire/undo.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "front/rest/endpoints.h"
-#include "wire/txn.h"
+#include "protocol/wire/txn.h"
 
 // Both kinds of call share the request's timeout.
 static bool call(struct exchange *exchange, struct request *request, struct response *out)

@@ -14,10 +14,10 @@
  * Thread: watch_serve() runs on a worker, everything else on the server's stream thread.
  */
 #include "base/alloc.h"
+#include "base/limits/memo.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
-#include "limits/memo.h"
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 #include <stdlib.h>
 

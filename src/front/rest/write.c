@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/paths.h"
-#include "wire/response_json.h"
+#include "protocol/wire/response_json.h"
 
 // If-Match may list several revisions, but a command has one. A failed condition changes nothing
 // and reports the key's revision. If that is also in the list, the write is retried with it. The

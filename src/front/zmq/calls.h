@@ -9,7 +9,7 @@
 
 #include "base/limits.h"
 #include "front/zmq/clients.h"
-#include "wire/client_request.h"
+#include "protocol/wire/client_request.h"
 
 // Calls other than watches. The service holds requests in its table, and a few thousand before it.
 enum { CALLS_MAX = LIMIT_REQUESTS_WAITING + LIMIT_REQUESTS_WAITING / 2 };

@@ -3,11 +3,11 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/limits/memory.h"
+#include "base/limits/starvation.h"
 #include "base/tree.h"
 #include "base/tsan.h"
 #include "front/zmq/chunk.h"
-#include "limits/memory.h"
-#include "limits/starvation.h"
 
 #include <stdlib.h>
 #include <string.h>

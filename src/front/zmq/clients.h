@@ -118,7 +118,7 @@ struct clients {
     uint32_t count;
     uint32_t sweep_at; // the count at which idle clients are freed
     uint64_t stall_check_ms;
-    uint64_t starvation; // a cursor (limits/starvation.h)
+    uint64_t starvation; // a cursor (base/limits/starvation.h)
 };
 
 void clients_init(struct clients *clients, bool has_shares);

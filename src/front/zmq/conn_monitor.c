@@ -1,12 +1,12 @@
 #include "front/zmq/conn_monitor.h"
 
 #include "base/extremes.h"
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
+#include "base/limits/resources.h"
+#include "base/limits/socket_memory.h"
 #include "base/log.h"
 #include "base/socket.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
-#include "limits/resources.h"
-#include "limits/socket_memory.h"
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>

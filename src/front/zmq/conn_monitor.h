@@ -15,8 +15,8 @@
 #define CONSENS_FRONT_ZMQ_CONN_MONITOR_H
 
 #include "base/bytes.h"
+#include "base/limits/socket_memory.h"
 #include "base/poll_set.h"
-#include "limits/socket_memory.h"
 
 #include <stdint.h>
 

@@ -14,7 +14,7 @@
 #define CONSENS_FRONT_ZMQ_ENVELOPE_H
 
 #include "base/bytes.h"
-#include "handshake/inbox.h"
+#include "net/handshake/inbox.h"
 
 #include <zmq.h>
 

@@ -9,10 +9,10 @@
 #ifndef CONSENS_FRONT_ZMQ_FANOUT_H
 #define CONSENS_FRONT_ZMQ_FANOUT_H
 
-#include "api/response.h"
 #include "base/poll_set.h"
 #include "base/stream_mux.h"
 #include "front/zmq/clients.h"
+#include "protocol/api/response.h"
 
 enum {
     FANOUT_MUXES = 32,  // with more, a turn sends several messages to each

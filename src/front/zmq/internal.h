@@ -6,16 +6,16 @@
 #ifndef CONSENS_FRONT_ZMQ_INTERNAL_H
 #define CONSENS_FRONT_ZMQ_INTERNAL_H
 
-#include "api/login.h"
 #include "base/stream_mux.h"
 #include "base/work.h"
 #include "front/zmq/calls.h"
 #include "front/zmq/conn_monitor.h"
 #include "front/zmq/fanout.h"
 #include "front/zmq/router.h"
-#include "handshake/inbox.h"
-#include "handshake/preauth_limit.h"
-#include "wire/txn.h"
+#include "net/handshake/inbox.h"
+#include "net/handshake/preauth_limit.h"
+#include "protocol/api/login.h"
+#include "protocol/wire/txn.h"
 
 #include <zmq.h>
 

@@ -1,6 +1,6 @@
 #include "front/zmq/long_keys.h"
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 #include <stdio.h>
 

@@ -4,13 +4,13 @@
  */
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/limits/resources.h"
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
 #include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
-#include "limits/resources.h"
-#include "wire/bundle.h"
-#include "wire/client_response.h"
+#include "protocol/wire/bundle.h"
+#include "protocol/wire/client_response.h"
 
 enum { KEPT_BYTES_MAX = 64 * 1024, COUNTER_BYTES_MAX = 20, BUNDLE_BYTES = 32 * 1024 };
 

@@ -3,11 +3,11 @@
  */
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
+#include "base/limits/starvation.h"
 #include "base/socket.h"
 #include "front/zmq/internal.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
-#include "limits/starvation.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,7 +78,7 @@ bind_socket(struct router *router, void *zmq_context, char *out_error, size_t er
     // A ROUTER drops responses above the high-water mark, and learns what a client has read only at
     // every half of the mark. The shares of unread bytes bound the queue instead (clients.h).
     socket_set(polled_use(&router->socket), ZMQ_SNDHWM, 0);
-    socket_set(polled_use(&router->socket), ZMQ_RCVHWM, 0); // see handshake/inbox.h
+    socket_set(polled_use(&router->socket), ZMQ_RCVHWM, 0); // see net/handshake/inbox.h
     if (settings->is_inner
             ? zmq_bind(polled_use(&router->socket), settings->endpoint) != 0
             : !bind_tcp(router)) {

@@ -10,13 +10,13 @@
 #ifndef CONSENS_FRONT_ZMQ_ROUTER_H
 #define CONSENS_FRONT_ZMQ_ROUTER_H
 
-#include "api/ops.h"
-#include "api/request.h"
-#include "api/response.h"
 #include "base/bytes.h"
 #include "base/poll_set.h"
-#include "handshake/zap.h"
-#include "wire/traffic.h"
+#include "net/handshake/zap.h"
+#include "protocol/api/ops.h"
+#include "protocol/api/request.h"
+#include "protocol/api/response.h"
+#include "protocol/wire/traffic.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -73,7 +73,7 @@ struct polled_socket *router_monitor_socket(struct router *router);
 void router_read_monitor(struct router *router, const struct router_handler *handler);
 /*
  * Closes the connections of dead clients and revoked keys, completes a change of the key, and sends
- * bundled responses (wire/bundle.h).
+ * bundled responses (protocol/wire/bundle.h).
  * Call it every turn, and by router_next_tick_ms().
  */
 void router_tick(struct router *router, uint64_t now_ms);

@@ -1,7 +1,8 @@
 /*
  * members.h - who may vote when directories are copied, put back, emptied, moved and rolled back:
- * random walks through rule M1 (src/paxos/members.c) and the gate G2 (src/paxos/startup_check.c).
- * The members never change here, so a guest stays outside; ../changes admits it.
+ * random walks through rule M1 (src/engine/paxos/members.c) and the gate G2
+ * (src/engine/paxos/startup_check.c). The members never change here, so a guest stays outside;
+ * ../changes admits it.
  *
  * A seat has two hosts: seat s is served from host s, and from host s + seats, where another
  * directory of the same seat may run. A letter reaches either of the two that run.

@@ -4,7 +4,7 @@
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 
-# A founder that moves before it has stated its address is not found (Z9). src/wire/member_info.c has the format.
+# A founder that moves before it has stated its address is not found (Z9). src/protocol/wire/member_info.c has the format.
 has_cards() {
     /usr/bin/python3 -c 'import itertools, msgpack, sys
 cards = itertools.islice(msgpack.Unpacker(sys.stdin.buffer), 2, 9, 3)

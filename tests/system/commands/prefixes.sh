@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# An empty or mistyped prefix deletes and grants nothing, through any native interface (api/prefix.h).
+# An empty or mistyped prefix deletes and grants nothing, through any native interface (protocol/api/prefix.h).
 # Neither does an ambiguous key in a query, or an empty option.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

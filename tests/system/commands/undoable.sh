@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A command deletes what the history cannot hold only with --force (service/keys/deletion_check.h).
+# A command deletes what the history cannot hold only with --force (engine/service/keys/deletion_check.h).
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1

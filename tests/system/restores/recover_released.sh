@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
 
-# Revision and digest of the state, from the head of a backup (src/snapshot/head.c) and from a release's record.
+# Revision and digest of the state, from the head of a backup (src/engine/snapshot/head.c) and from a release's record.
 facts() {
     /usr/bin/python3 -S -c '
 import json, lzma, struct, sys

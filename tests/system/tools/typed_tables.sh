@@ -13,7 +13,7 @@ refuses() { # FILE, a field in one of its rows, a field of another type
 
 refuses src/config/schema.c 'MILLIS(heartbeat_ms' 'MILLIS(log_interval_ms'
 refuses src/config/schema.c 'OF_NODE(peer,' 'OF_NODE(line,'
-refuses src/wire/peer_message.c 'U64(boot)' 'U64(from)'
-refuses src/wire/client_response.c 'response, term,' 'response, is_replay,'
+refuses src/protocol/wire/peer_message.c 'U64(boot)' 'U64(from)'
+refuses src/protocol/wire/client_response.c 'response, term,' 'response, is_replay,'
 refuses src/cli/remote/remote_options.c '"json", is_json' '"json", text'
 refuses loadtest/command_line.c 'U32(clients)' 'U32(rate)'

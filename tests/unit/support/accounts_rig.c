@@ -1,7 +1,7 @@
 #include "unit/support/accounts_rig.h"
 
 #include "base/check.h"
-#include "wire/auth_change.h"
+#include "protocol/wire/auth_change.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

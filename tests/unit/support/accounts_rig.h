@@ -6,7 +6,7 @@
 #ifndef CONSENS_TESTS_UNIT_ACCOUNTS_RIG_H
 #define CONSENS_TESTS_UNIT_ACCOUNTS_RIG_H
 
-#include "api/login.h"
+#include "protocol/api/login.h"
 #include "unit/support/fake_bcrypt.h"
 #include "unit/support/secure_rig.h"
 

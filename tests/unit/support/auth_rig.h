@@ -7,11 +7,11 @@
 
 #include "front/rest/rest.h"
 
-#include "api/token.h"
 #include "base/text.h"
 #include "front/rest/serve.h"
+#include "protocol/api/token.h"
+#include "protocol/wire/client_request.h"
 #include "unit/support/scripted_inproc.h"
-#include "wire/client_request.h"
 
 #include <openssl/evp.h>
 #include <setjmp.h>

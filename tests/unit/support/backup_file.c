@@ -1,10 +1,10 @@
 #include "unit/support/backup_file.h"
 
 #include "base/check.h"
-#include "kv/records/record.h"
-#include "kv/records/save.h"
-#include "snapshot/worker.h"
-#include "wal/snapshot_files.h"
+#include "engine/kv/records/record.h"
+#include "engine/kv/records/save.h"
+#include "engine/snapshot/worker.h"
+#include "engine/wal/snapshot_files.h"
 
 #include <stdio.h>
 #include <unistd.h>

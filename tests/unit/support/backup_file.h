@@ -6,8 +6,8 @@
 #ifndef CONSENS_TESTS_BACKUP_FILE_H
 #define CONSENS_TESTS_BACKUP_FILE_H
 
-#include "kv/kv.h"
-#include "snapshot/worker.h"
+#include "engine/kv/kv.h"
+#include "engine/snapshot/worker.h"
 
 enum { BACKUP_SLOT = 7, BACKUP_SESSIONS = 3 };
 

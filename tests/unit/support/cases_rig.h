@@ -6,8 +6,8 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_CASES_RIG_H
 #define CONSENS_TESTS_UNIT_SUPPORT_CASES_RIG_H
 
-#include "kv/kv.h"
-#include "wire/branches.h"
+#include "engine/kv/kv.h"
+#include "protocol/wire/branches.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_CHANGED_H
 #define CONSENS_TESTS_UNIT_SUPPORT_CHANGED_H
 
-#include "paxos/core.h"
+#include "engine/paxos/core.h"
 #include "unit/support/guests.h"
 
 enum { GENERATION = 5, FOUNDERS = 77, FIRST_ROUND = 4, SILENT_MS = 3000 };

@@ -1,9 +1,9 @@
 #include "unit/support/client_net.h"
 
 #include "base/check.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/draw.h"
-#include "wire/client_request.h"
-#include "wire/client_response.h"
 
 #include <stdlib.h>
 

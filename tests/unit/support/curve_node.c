@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/socket.h"
-#include "crypto/authority.h"
+#include "net/crypto/authority.h"
 #include "unit/support/scratch.h"
 
 #include <poll.h>

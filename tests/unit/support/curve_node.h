@@ -6,7 +6,7 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_CURVE_NODE_H
 #define CONSENS_TESTS_UNIT_SUPPORT_CURVE_NODE_H
 
-#include "crypto/secret.h"
+#include "net/crypto/secret.h"
 #include "unit/support/fake_node.h"
 
 #include <pthread.h>

@@ -1,9 +1,9 @@
 #include "unit/support/curve_rig.h"
 
 #include "base/socket.h"
-#include "overrides/seam.h"
+#include "net/overrides/seam.h"
+#include "protocol/wire/client_response.h"
 #include "unit/support/held_port.h"
-#include "wire/client_response.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,12 +1,12 @@
 #include "unit/support/etcd_rig.h"
 
 #include "base/check.h"
+#include "base/limits/memo.h"
+#include "engine/service/state.h"
 #include "etcd/proto/json.h"
 #include "front/zmq/router.h"
-#include "limits/memo.h"
-#include "service/state.h"
+#include "protocol/wire/client_request.h"
 #include "unit/support/fake_bcrypt.h"
-#include "wire/client_request.h"
 
 #include <fnmatch.h>
 #include <openssl/evp.h>

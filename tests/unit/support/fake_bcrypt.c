@@ -1,7 +1,7 @@
 #include "unit/support/fake_bcrypt.h"
 
 #include "base/check.h"
-#include "service/state.h"
+#include "engine/service/state.h"
 
 #include <stdio.h>
 

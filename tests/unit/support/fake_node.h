@@ -7,8 +7,8 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_FAKE_NODE_H
 #define CONSENS_TESTS_UNIT_SUPPORT_FAKE_NODE_H
 
-#include "wire/client_request.h"
-#include "wire/client_response.h"
+#include "protocol/wire/client_request.h"
+#include "protocol/wire/client_response.h"
 
 enum { FAKE_NODES_MAX = 4, FAKE_NAME_BYTES = 64, FAKE_PATIENCE_MS = 10 * 1000 };
 

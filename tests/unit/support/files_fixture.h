@@ -1,12 +1,12 @@
 /*
- * files_fixture.h - a place on the real disk for a directory of files (fs/files.h).
+ * files_fixture.h - a place on the real disk for a directory of files (base/fs/files.h).
  *
  * Thread: the test's.
  */
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_FILES_FIXTURE_H
 #define CONSENS_TESTS_UNIT_SUPPORT_FILES_FIXTURE_H
 
-#include "fs/files.h"
+#include "base/fs/files.h"
 
 enum { FILES_FIXTURE_PATH_BYTES = 512, FILES_FIXTURE_ERROR_BYTES = 512 };
 

@@ -1,5 +1,5 @@
 /*
- * grpc_handler.h - the part of grpc_rig.h that fakes the JSON gateway (net/http.h).
+ * grpc_handler.h - the part of grpc_rig.h that fakes the JSON gateway (net/http/http.h).
  *
  *   /health   needs no credential, and has no pool
  *   /parts    has three further parts of 40,000 bytes; with a query, the second one fails
@@ -11,8 +11,8 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
-#include "net/http.h"
-#include "net/refusal.h"
+#include "net/http/http.h"
+#include "net/http/refusal.h"
 
 #include <stdlib.h>
 

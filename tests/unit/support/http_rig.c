@@ -1,7 +1,7 @@
 #include "unit/support/http_rig.h"
 
 #include "base/clock.h"
-#include "wire/client_request.h"
+#include "protocol/wire/client_request.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef CONSENS_TESTS_LINKS_RIG_H
 #define CONSENS_TESTS_LINKS_RIG_H
 
-#include "replica/internal.h"
+#include "engine/replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

@@ -1,11 +1,11 @@
 /*
- * lookup_names.h - peers/lookup.h under the names that test_lookup.c uses. That test is listed in
- * tools/unlinted.txt, so it does not follow renames.
+ * lookup_names.h - net/peers/lookup.h under the names that test_lookup.c uses. That test is listed
+ * in tools/unlinted.txt, so it does not follow renames.
  */
 #ifndef CONSENS_TESTS_LOOKUP_NAMES_H
 #define CONSENS_TESTS_LOOKUP_NAMES_H
 
-#include "peers/lookup.h"
+#include "net/peers/lookup.h"
 
 #define search                address_choice
 #define search_source         address_choice_source

@@ -1,10 +1,10 @@
 #include "unit/support/nodes.h"
 
 #include "base/check.h"
-#include "kv/records/record.h"
-#include "replica/internal.h"
+#include "engine/kv/records/record.h"
+#include "engine/replica/internal.h"
+#include "engine/wal/record.h"
 #include "support/address_book.h"
-#include "wal/record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,9 +8,9 @@
 #ifndef CONSENS_TESTS_NODES_H
 #define CONSENS_TESTS_NODES_H
 
-#include "service/reports/health.h"
+#include "engine/service/reports/health.h"
+#include "protocol/wire/peer_message.h"
 #include "support/disk.h"
-#include "wire/peer_message.h"
 
 enum {
     NODES_MAX = 5,

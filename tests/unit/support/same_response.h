@@ -4,7 +4,7 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_SAME_RESPONSE_H
 #define CONSENS_TESTS_UNIT_SUPPORT_SAME_RESPONSE_H
 
-#include "wire/client_response.h"
+#include "protocol/wire/client_response.h"
 
 static inline bool responses_are_equal(const struct response *left,
                                        const struct response *right)

@@ -1,11 +1,11 @@
 #include "unit/support/secure_rig.h"
 
 #include "base/check.h"
-#include "service/state.h"
-#include "wire/branches.h"
-#include "wire/in_json.h"
-#include "wire/txn.h"
-#include "wire/user.h"
+#include "engine/service/state.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/txn.h"
+#include "protocol/wire/user.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

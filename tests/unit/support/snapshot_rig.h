@@ -6,8 +6,8 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_SNAPSHOT_RIG_H
 #define CONSENS_TESTS_UNIT_SUPPORT_SNAPSHOT_RIG_H
 
-#include "snapshot/reader.h"
-#include "snapshot/writer.h"
+#include "engine/snapshot/reader.h"
+#include "engine/snapshot/writer.h"
 #include "support/disk.h"
 
 enum { RIG_SLOT = 7, RIG_TYPES = 5, RIG_PAGE = FILES_ALIGN_BYTES };

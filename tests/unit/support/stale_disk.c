@@ -1,9 +1,9 @@
 #include "unit/support/stale_disk.h"
 
+#include "engine/wal/internal.h"
+#include "engine/wal/superblock.h"
 #include "support/wal_parts.h"
 #include "unit/support/damaged_log.h"
-#include "wal/internal.h"
-#include "wal/superblock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /*
  * stale_disk.h - data directories after mistakes of operators. Each may lack what its node
- * acknowledged, so that the node must become a guest (src/wal/stale.c).
+ * acknowledged, so that the node must become a guest (src/engine/wal/stale.c).
  *
  * Thread: the test's.
  */

@@ -4,7 +4,7 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_TAKEN_H
 #define CONSENS_TESTS_UNIT_SUPPORT_TAKEN_H
 
-#include "net/listener.h"
+#include "net/http/listener.h"
 
 #include <pthread.h>
 

@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "crypto/authority.h"
-#include "crypto/keyring.h"
+#include "net/crypto/authority.h"
+#include "net/crypto/keyring.h"
 #include "unit/support/scratch.h"
 
 #include <netinet/in.h>

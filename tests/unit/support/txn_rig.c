@@ -1,9 +1,9 @@
 #include "unit/support/txn_rig.h"
 
 #include "base/check.h"
-#include "wire/branches.h"
-#include "wire/in_json.h"
-#include "wire/txn.h"
+#include "protocol/wire/branches.h"
+#include "protocol/wire/in_json.h"
+#include "protocol/wire/txn.h"
 
 struct kv *txn_rig_new(uint32_t level)
 {

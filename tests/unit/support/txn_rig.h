@@ -6,7 +6,7 @@
 #ifndef CONSENS_TESTS_UNIT_TXN_RIG_H
 #define CONSENS_TESTS_UNIT_TXN_RIG_H
 
-#include "kv/kv.h"
+#include "engine/kv/kv.h"
 
 struct kv *txn_rig_new(uint32_t level);
 /* `json` has ' for ". `once` is the idempotency key; "": none. */

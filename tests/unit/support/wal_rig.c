@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "wal/record.h"
+#include "engine/wal/record.h"
 
 #include <poll.h>
 #include <setjmp.h>

@@ -6,9 +6,9 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_WAL_RIG_H
 #define CONSENS_TESTS_UNIT_SUPPORT_WAL_RIG_H
 
+#include "engine/wal/thread.h"
 #include "support/log_fixture.h"
 #include "unit/support/shared_disk.h"
-#include "wal/thread.h"
 
 enum { WAL_RIG_INTERVAL_MS = 10, WAL_RIG_PATIENCE_MS = 20 * 1000 };
 

@@ -6,9 +6,9 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_WATCHED_COPY_H
 #define CONSENS_TESTS_UNIT_SUPPORT_WATCHED_COPY_H
 
-#include "api/request.h"
-#include "kv/kv.h"
-#include "wire/client_response.h"
+#include "engine/kv/kv.h"
+#include "protocol/api/request.h"
+#include "protocol/wire/client_response.h"
 
 enum { KEYS_MAX = 64, KEY_BYTES = 16 };
 

@@ -1,6 +1,6 @@
 /*
  * wire_samples.c - every field is drawn by hand, type by type: a second opinion on the
- * tables of src/wire/peer_message.c.
+ * tables of src/protocol/wire/peer_message.c.
  */
 #include "unit/support/wire_samples.h"
 

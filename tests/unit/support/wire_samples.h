@@ -7,7 +7,7 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_WIRE_SAMPLES_H
 #define CONSENS_TESTS_UNIT_SUPPORT_WIRE_SAMPLES_H
 
-#include "wire/peer_message.h"
+#include "protocol/wire/peer_message.h"
 
 #include <msgpack.h>
 #include <stdbool.h>

@@ -1,0 +1,63 @@
+/*
+ * shares.h - counts exactly how much of each resource an address, a user at that address, and a
+ * connection of that user hold. resources.h decides by these counts, and `consens top` shows them.
+ *
+ * A counter exists only while something is held, so the resources' own limits bound their number.
+ * One lock covers them: a share is taken for something that lasts, never for a plain request.
+ *
+ * Thread: any; the counters are the process's. A struct share has one owner, who may move it.
+ */
+#ifndef CONSENS_BASE_LIMITS_SHARES_H
+#define CONSENS_BASE_LIMITS_SHARES_H
+
+#include "base/bytes.h"
+#include "base/limits/descriptors.h"
+
+enum {
+    SHARE_LEVELS = 3,       // address, user, connection
+    SHARE_CANDIDATES = 256, // that an owner compares, to end one of the largest holder
+    SHARE_CONNECTIONS = 0,  // the kind whose shares can pass to another user
+};
+
+/* A caller, as callers_identify() names it. A front gets the user by asking the engine. */
+struct caller_key {
+    struct cs_view address;
+    uint64_t user; // caller_user_of(); 0: anonymous, or not verified
+    // Its descriptor. With 0, all such connections of the user count as one.
+    uint32_t connection;
+    struct cs_view name; // of the user; only the engine sets it
+};
+
+struct share { // one thing that a caller holds; all zero: nothing
+    struct share_counter *counter;
+    uint32_t amount;
+    uint16_t kind; // enum resource
+    bool is_file;
+    uint8_t use; // of that open file
+};
+
+struct holdings { // each includes the next
+    uint64_t total;
+    uint64_t address;
+    uint64_t user;
+    uint64_t connection;
+};
+
+/* A user is its name, so that all its logins, tokens and certificates count together. */
+uint64_t caller_user_of(struct cs_view name);
+
+/* For resources.c; others use limit_take() and limit_return(). */
+struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount);
+void share_close(struct share *share);
+/* Until it is closed, the share is one open file of this use, and no longer of an earlier one. */
+void share_set_file(struct share *share, enum descriptor_use use);
+/* Counts the caller's connection for its user from now on. Takes the lock only if that is news. */
+void share_assign_connection(const struct caller_key *caller);
+
+struct holdings share_held_by(uint32_t kind, const struct caller_key *caller);
+/* The holdings of the share's holder. */
+struct holdings share_holdings(const struct share *share);
+/* Their sum, which orders the holders when a victim is needed. */
+uint64_t share_weight(const struct share *share);
+
+#endif

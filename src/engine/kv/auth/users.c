@@ -1,0 +1,336 @@
+/*
+ * A user is one allocation: its links in the four indexes, its struct user, and its record, into
+ * which the views point. The record is saved and digested as it is.
+ */
+#include "engine/kv/auth/users.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/tree.h"
+#include "engine/kv/records/record.h"
+#include "protocol/wire/user.h"
+
+#include <stdlib.h>
+
+enum {
+    HEAD_BYTES = 2048,    // accounted for each user besides its record
+    GRANT_TEXT_BYTES = 3, // counted for each grant besides its prefix
+};
+
+enum word { WORD_KIND, WORD_ID, WORD_NAME_BYTES, WORDS }; // of a USER record
+enum counter { COUNTER_KIND, COUNTER_LAST_ID, COUNTER_REMOVALS, COUNTERS };
+
+struct user_link {
+    RB_ENTRY(user_link) links;
+    struct cs_view key; // empty: the user is not in this index
+    struct stored *stored;
+};
+
+struct stored {
+    struct user_link in[USERS_INDEXES];
+    struct user user;
+    struct cs_view value; // user_pack()
+    size_t bytes;         // of `fields`
+    uint8_t fields[];
+};
+
+static_assert(sizeof(struct stored) <= HEAD_BYTES, "the memory is accounted");
+
+static struct cs_view key_of(const struct user_link *link)
+{
+    return link->key;
+}
+
+KEY_TREE_DEFINE(user_tree, user_link, key_of);
+
+/* ---- lookups ------------------------------------------------------------------------- */
+
+static struct stored *
+find(const struct users *users, enum users_index index, struct cs_view key)
+{
+    const struct user_link *link = user_tree_find(&users->trees[index], key);
+    return link == NULL ? NULL : link->stored;
+}
+
+const struct user *
+users_find(const struct users *users, enum users_index index, struct cs_view key)
+{
+    const struct stored *stored = find(users, index, key);
+    return stored == NULL ? NULL : &stored->user;
+}
+
+const struct user *users_find_id(const struct users *users, uint64_t id)
+{
+    return users_find(users, USERS_BY_ID, view_of(&id, sizeof id));
+}
+
+static const struct stored *find_after(const struct users *users, struct cs_view name)
+{
+    struct user_link *link = user_tree_find_from(&users->trees[USERS_BY_NAME], name);
+    if (link != NULL && view_compare(link->key, name) == 0) {
+        link = RB_NEXT(user_tree, NULL, link);
+    }
+    return link == NULL ? NULL : link->stored;
+}
+
+const struct user *users_find_after(const struct users *users, struct cs_view name)
+{
+    const struct stored *stored = find_after(users, name);
+    return stored == NULL ? NULL : &stored->user;
+}
+
+/* ---- one user ------------------------------------------------------------------------ */
+
+static bool unpack(struct stored *stored)
+{
+    uint64_t words[WORDS];
+    struct cs_view data = {0};
+    struct error ignored;
+    struct user *user = &stored->user;
+    if (!kv_record_take_mixed(view_of(stored->fields, stored->bytes), words, WORDS,
+                              &data) ||
+        words[WORD_NAME_BYTES] > data.bytes) {
+        return false;
+    }
+    struct cs_view name = view_of(data.data, words[WORD_NAME_BYTES]);
+    stored->value = view_of(data.data + name.bytes, data.bytes - name.bytes);
+    if (!user_unpack(name, stored->value, user, &ignored) || user->replaces) {
+        return false;
+    }
+    user->id = words[WORD_ID];
+    stored->in[USERS_BY_NAME].key = name;
+    stored->in[USERS_BY_ID].key = view_of(&user->id, sizeof user->id);
+    stored->in[USERS_BY_HASH].key = view_of(user->digests.hash, CREDENTIAL_BYTES);
+    stored->in[USERS_BY_KEY].key =
+        view_of(user->digests.key, user->is_https_only ? 0 : CREDENTIAL_BYTES);
+    return true;
+}
+
+/* NULL: the fields are malformed. */
+static struct stored *stored_from_record(struct cs_view fields)
+{
+    struct stored *stored = alloc_zeroed(1, sizeof *stored + fields.bytes);
+    stored->bytes = fields.bytes;
+    memcpy(stored->fields, fields.data, fields.bytes);
+    if (!unpack(stored)) {
+        free(stored);
+        return NULL;
+    }
+    return stored;
+}
+
+/* Packs the user again, so that the form in which the client sent it does not matter. */
+static struct stored *stored_from_user(const struct user *user, uint64_t id)
+{
+    const uint64_t words[WORDS] = {KV_LATER_USER, id, user->name.bytes};
+    struct cs_buffer fields = {0};
+    struct user plain = *user;
+    plain.replaces = false;
+    for (size_t i = 0; i < WORDS; i++) {
+        store_u64(buffer_extend(&fields, sizeof *words), words[i]);
+    }
+    buffer_append(&fields, user->name.data, user->name.bytes);
+    user_pack(&fields, &plain);
+    struct stored *stored = stored_from_record(view_of_buffer(&fields));
+    CHECK(stored != NULL);
+    buffer_fini(&fields);
+    return stored;
+}
+
+uint64_t users_count_text_bytes(const struct user *user)
+{
+    uint64_t bytes = user->name.bytes;
+    for (uint32_t i = 0; i < user->grant_count; i++) {
+        bytes += GRANT_TEXT_BYTES + user->grants[i].prefix.bytes;
+    }
+    return bytes;
+}
+
+struct cs_digest users_digest_record(struct cs_view fields)
+{
+    bool is_user = kv_record_kind(fields) == KV_LATER_USER;
+    return is_user ? digest_128(fields.data, fields.bytes, 0) : (struct cs_digest){0};
+}
+
+/* ---- the table ----------------------------------------------------------------------- */
+
+/* Why the table cannot take this user, whose id is new; REASON_NONE: it can. */
+static enum kv_reason find_obstacle(const struct users *users,
+                                    const struct stored *stored)
+{
+    const struct user_link *in = stored->in;
+    if (find(users, USERS_BY_NAME, in[USERS_BY_NAME].key) != NULL) {
+        return REASON_NAME_IN_USE;
+    }
+    if (find(users, USERS_BY_HASH, in[USERS_BY_HASH].key) != NULL ||
+        find(users, USERS_BY_KEY, in[USERS_BY_KEY].key) != NULL) {
+        return REASON_SECRET_IN_USE;
+    }
+    bool is_full = users->count >= LIMIT_USERS || stored->user.id >> USERS_ID_BITS != 0 ||
+                   users->text_bytes + users_count_text_bytes(&stored->user) >
+                       LIMIT_USERS_TEXT_BYTES;
+    return is_full ? REASON_TOO_MANY_USERS : REASON_NONE;
+}
+
+static void insert(struct users *users, struct stored *stored)
+{
+    for (size_t i = 0; i < USERS_INDEXES; i++) {
+        struct user_link *link = &stored->in[i];
+        link->stored = stored;
+        const struct user_link *duplicate =
+            link->key.bytes > 0 ? RB_INSERT(user_tree, &users->trees[i], link) : NULL;
+        CHECK(duplicate == NULL);
+    }
+    users->count++;
+    users->bytes += HEAD_BYTES + stored->bytes;
+    users->text_bytes += users_count_text_bytes(&stored->user);
+    digest_add(&users->sum, users_digest_record(view_of(stored->fields, stored->bytes)));
+}
+
+static void detach(struct users *users, struct stored *stored)
+{
+    for (size_t i = 0; i < USERS_INDEXES; i++) {
+        if (stored->in[i].key.bytes > 0) {
+            (void)RB_REMOVE(user_tree, &users->trees[i], &stored->in[i]);
+        }
+    }
+    users->count--;
+    users->bytes -= HEAD_BYTES + stored->bytes;
+    users->text_bytes -= users_count_text_bytes(&stored->user);
+    digest_subtract(&users->sum,
+                    users_digest_record(view_of(stored->fields, stored->bytes)));
+}
+
+static void remove_stored(struct users *users, struct stored *stored)
+{
+    detach(users, stored);
+    free(stored);
+}
+
+void users_fini(struct users *users)
+{
+    while (users->count > 0) {
+        remove_stored(users, RB_ROOT(&users->trees[USERS_BY_NAME])->stored);
+    }
+}
+
+uint64_t users_next_id(const struct users *users, uint64_t revision)
+{
+    // A restore skips revisions (C10), and with them the ids that were assigned after the backup.
+    return (users->last_id > revision ? users->last_id : revision) + 1;
+}
+
+static enum cs_status add(struct users *users, const struct user *user, uint64_t revision)
+{
+    uint64_t id = users_next_id(users, revision);
+    struct stored *stored = stored_from_user(user, id);
+    enum kv_reason cause = find_obstacle(users, stored);
+    if (cause == REASON_NONE) {
+        insert(users, stored);
+        users->last_id = id;
+        return CS_CREATED;
+    }
+    const struct stored *namesake = find(users, USERS_BY_NAME, user->name);
+    bool is_same = namesake != NULL && view_compare(namesake->value, stored->value) == 0;
+    free(stored);
+    return is_same ? CS_OK : reason_status(cause);
+}
+
+enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision)
+{
+    struct stored *former =
+        user->replaces ? find(users, USERS_BY_NAME, user->name) : NULL;
+    if (former == NULL) {
+        return add(users, user, revision);
+    }
+    if (user_has_same_token(&former->user, user) &&
+        user_has_same_rights(&former->user, user)) {
+        return CS_OK;
+    }
+    detach(users, former);
+    enum cs_status status = add(users, user, revision);
+    if (status != CS_CREATED) {
+        insert(users, former);
+        return status;
+    }
+    free(former);
+    users->removals++;
+    return CS_UPDATED;
+}
+
+uint64_t users_remove(struct users *users, struct cs_view name)
+{
+    struct stored *stored = find(users, USERS_BY_NAME, name);
+    if (stored == NULL) {
+        return 0;
+    }
+    uint64_t id = stored->user.id;
+    remove_stored(users, stored);
+    users->removals++;
+    return id;
+}
+
+enum kv_reason users_cause_of(enum cs_status status)
+{
+    for (enum kv_reason cause = REASON_NAME_IN_USE; cause <= REASON_TOO_MANY_USERS;
+         cause++) {
+        if (reason_status(cause) == status) {
+            return cause;
+        }
+    }
+    return REASON_NONE;
+}
+
+uint64_t users_growth(const struct operation *operation)
+{
+    // The head of a bin has one byte more than that of a short str.
+    size_t repacked_bytes = operation->value.bytes + LIMIT_USER_GRANTS;
+    return HEAD_BYTES + WORDS * sizeof(uint64_t) + operation->key.bytes + repacked_bytes;
+}
+
+struct cs_digest users_digest(const struct users *users)
+{
+    const uint64_t words[] = {users->sum.high, users->sum.low, users->last_id,
+                              users->removals};
+    return digest_words(words, sizeof words / sizeof *words);
+}
+
+/* ---- as records ---------------------------------------------------------------------- */
+
+void users_save(const struct users *users, struct cs_buffer *out)
+{
+    const uint64_t counters[COUNTERS] = {KV_LATER_USERS, users->last_id, users->removals};
+    if (users->last_id != 0) {
+        kv_record_put_words(out, KV_RECORD_LATER, counters, COUNTERS);
+    }
+    for (const struct stored *stored = find_after(users, view_of(NULL, 0));
+         stored != NULL; stored = find_after(users, stored->user.name)) {
+        kv_record_put_mixed(out, KV_RECORD_LATER, NULL, 0,
+                            view_of(stored->fields, stored->bytes));
+    }
+}
+
+bool users_load_counters(struct users *users, struct cs_view fields)
+{
+    uint64_t counters[COUNTERS];
+    if (users->last_id != 0 ||
+        kv_record_take_words(fields, counters, COUNTERS) != COUNTERS) {
+        return false;
+    }
+    users->last_id = counters[COUNTER_LAST_ID];
+    users->removals = counters[COUNTER_REMOVALS];
+    return users->last_id != 0 && users->last_id >> USERS_ID_BITS == 0;
+}
+
+bool users_load(struct users *users, struct cs_view fields)
+{
+    struct stored *stored = stored_from_record(fields);
+    if (stored == NULL || stored->user.id == 0 || stored->user.id > users->last_id ||
+        users_find_id(users, stored->user.id) != NULL ||
+        find_obstacle(users, stored) != REASON_NONE) {
+        free(stored);
+        return false;
+    }
+    insert(users, stored);
+    return true;
+}

@@ -1,0 +1,79 @@
+/*
+ * users.h - the users of a secure cluster: their names, rights and the digests of their tokens.
+ *
+ * A user is added and removed, but never changed, and its id is never assigned again (U6). So a
+ * command that was authorized for an id stays authorized for as long as that id exists (U4).
+ * Users are not keys: they have no revision, and watchers do not see them.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_ENGINE_KV_AUTH_USERS_H
+#define CONSENS_ENGINE_KV_AUTH_USERS_H
+
+#include "base/digest.h"
+#include "engine/kv/kv.h"
+
+#include <bsd/sys/tree.h>
+
+enum { USERS_ID_BITS = 56 };
+
+enum users_index {
+    USERS_BY_NAME,
+    USERS_BY_ID,
+    USERS_BY_HASH,
+    USERS_BY_KEY,
+    USERS_INDEXES
+};
+
+struct user_link;
+
+RB_HEAD(user_tree, user_link);
+
+struct users { // all zero: empty
+    struct user_tree trees[USERS_INDEXES];
+    uint64_t count;
+    uint64_t last_id;     // the highest id ever assigned
+    uint64_t removals;    // ever
+    uint64_t bytes;       // of memory, as accounted
+    uint64_t text_bytes;  // for LIMIT_USERS_TEXT_BYTES
+    struct cs_digest sum; // of the digests of the users' records
+};
+
+void users_fini(struct users *users);
+
+/* NULL: there is none. */
+const struct user *
+users_find(const struct users *users, enum users_index index, struct cs_view key);
+const struct user *users_find_id(const struct users *users, uint64_t id);
+const struct user *users_find_after(const struct users *users, struct cs_view name);
+
+/* The id for the next user or account, in a state with this revision (U6). */
+uint64_t users_next_id(const struct users *users, uint64_t revision);
+/*
+ * Applies a token_add in a state with this revision. CS_CREATED; CS_OK: an equal user exists;
+ * CS_UPDATED: a different one was removed for it; otherwise the status of a cause.
+ */
+enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision);
+/* Returns the id of the removed user; 0: there was none. */
+uint64_t users_remove(struct users *users, struct cs_view name);
+/* The cause behind a status of users_add(). A session stores only the status. */
+enum kv_reason users_cause_of(enum cs_status status);
+/* The bytes of a user that count towards LIMIT_USERS_TEXT_BYTES. */
+uint64_t users_count_text_bytes(const struct user *user);
+/* An upper bound of what a token_add adds to `bytes`. */
+uint64_t users_growth(const struct operation *operation);
+
+/* Covers the users and the counters. Call it only if last_id is not 0. */
+struct cs_digest users_digest(const struct users *users);
+
+/* ---- as records (record.h) --------------------------------------------------------- */
+
+/* Appends nothing if there never was a user. */
+void users_save(const struct users *users, struct cs_buffer *out);
+/* The digest of the user in a record of type KV_RECORD_LATER; 0 if it has none. */
+struct cs_digest users_digest_record(struct cs_view fields);
+/* These take the fields of USERS and of USER. False: the record is damaged. */
+bool users_load_counters(struct users *users, struct cs_view fields);
+bool users_load(struct users *users, struct cs_view fields);
+
+#endif

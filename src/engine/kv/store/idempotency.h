@@ -1,0 +1,91 @@
+/*
+ * idempotency.h - the stored responses of requests with an idempotency key. A request that is
+ * retried within LIMIT_ONCE_MS of log time, through any node, is applied only once.
+ *
+ * Each user (users.h) has its own keys (U5). Only the limits are shared.
+ *
+ * Sessions (sessions.h) do the same more cheaply for clients that number their writes.
+ *
+ * From LEVEL_SLOT_KEYS on, the keys that libconsens generates (protocol/wire/slot_key.h) have a
+ * separate limit and one entry for each call slot. They neither fill the users' table nor need it
+ * (X6).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_ENGINE_KV_STORE_IDEMPOTENCY_H
+#define CONSENS_ENGINE_KV_STORE_IDEMPOTENCY_H
+
+#include "base/digest.h"
+#include "base/limits.h"
+#include "engine/kv/kv.h"
+
+#include <bsd/sys/queue.h>
+#include <bsd/sys/tree.h>
+
+enum { IDEMPOTENCY_WARNING_BYTES = LIMIT_ONCE_BYTES - LIMIT_ONCE_BYTES / 10 };
+
+struct cells;
+struct entry;
+
+RB_HEAD(entry_tree, entry);
+TAILQ_HEAD(entry_queue, entry);
+
+struct idempotency {
+    struct entry_tree tree;   // by user and idempotency key
+    struct entry_queue queue; // by time, the oldest first
+    struct entry_queue large; // likewise, only slot keys with large results
+    uint64_t count;
+    uint64_t bytes;
+    uint64_t slot_bytes;  // the part of `bytes` for slot keys
+    uint64_t large_bytes; // the part of that in `large`
+    struct cs_digest sum; // of the entries' digests
+    struct cells *cells;
+};
+
+enum idempotency_verdict {
+    IDEMPOTENCY_NEW = 1, // apply it, then call idempotency_store()
+    IDEMPOTENCY_REPLAY,  // the first response, or CS_SESSION_STALE (X6)
+    IDEMPOTENCY_DIFFERS, // the key was used for a different request
+    IDEMPOTENCY_FULL,    // the table is full: do not apply it
+};
+
+void idempotency_init(struct idempotency *table, struct cells *cells);
+void idempotency_fini(struct idempotency *table);
+void idempotency_expire(struct idempotency *table, uint64_t time_ms);
+/* Redirects all pointers to a copy (compact.h). */
+void idempotency_relink(struct idempotency *table,
+                        struct entry *old,
+                        struct entry *moved);
+/* The log time at which entries should expire even without writes; UINT64_MAX: none. */
+uint64_t idempotency_next_deadline(const struct idempotency *table);
+/* The bytes of users' keys or of slot keys, whichever are closer to LIMIT_ONCE_BYTES. */
+uint64_t idempotency_fullest_bytes(const struct idempotency *table, uint32_t level);
+
+/* Views in the response are valid until the next call. */
+enum idempotency_verdict idempotency_find(const struct idempotency *table,
+                                          uint32_t level,
+                                          const struct command *command,
+                                          struct response *out_response);
+/* Stores the response, without values and items above LIMIT_ONCE_VALUE_BYTES. */
+void idempotency_store(struct idempotency *table,
+                       uint32_t level,
+                       const struct command *command,
+                       uint64_t time_ms,
+                       const struct response *response);
+
+/* A stored response does not name its keys, so any of them may hold an erased value (V8). */
+void idempotency_note_erasure(struct idempotency *table, uint64_t time_ms);
+/* True if the command's response was stored before an erasure. */
+bool idempotency_precedes_erasure(const struct idempotency *table,
+                                  const struct command *command);
+/* Removes all values and items from the response's results, which then are in `storage`. */
+void idempotency_drop_reads(struct response *response, struct cs_buffer *storage);
+
+/* ---- as records (record.h) --------------------------------------------------------- */
+
+void idempotency_save(const struct idempotency *table, struct cs_buffer *out);
+struct cs_digest idempotency_digest_record(struct cs_view fields);
+/* Adds an entry as the newest. False: the record is damaged. */
+bool idempotency_load(struct idempotency *table, struct cs_view fields);
+
+#endif

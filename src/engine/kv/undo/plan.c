@@ -1,0 +1,406 @@
+/*
+ * Keys are planned in order. A write that depends on other writes takes them into its own page: a
+ * returning key its owner, and a deleted owner its keys. If they do not all fit, the page ends
+ * before that key, and the next page finds fewer of them left to do.
+ */
+#include "engine/kv/undo/plan.h"
+
+#include "base/extremes.h"
+#include "engine/kv/auth/account_rights.h"
+#include "engine/kv/history/deletion_size.h"
+#include "engine/kv/pace.h"
+#include "engine/kv/state.h"
+#include "engine/kv/undo/target.h"
+
+enum { PAGE_WORK = 2 * WORK_OF_TURN };
+
+#define UNDO_NOTHING UNDO_ACTIONS // the key is as wanted
+
+struct plan {
+    const struct kv *kv;
+    const struct undo_query *query;
+    struct undo_target target; // also counts the work
+    uint64_t unchanged_until;  // a key that has changed later is skipped
+    struct changed_keys later; // those keys, if the tombstones may lack some
+    bool has_former_owners;
+    uint64_t former_work;           // of finding them, which must not shorten the page
+    struct cs_buffer former_owners; // const struct item *
+    struct undo_page page;
+    struct cs_buffer changes;
+    size_t bytes;
+    uint32_t count;
+    struct cs_view keys[UNDO_PAGE_KEYS];
+    bool has_pulled; // some key has come before its turn
+};
+
+/* ---- one key ---- */
+
+static bool is_same(const struct wanted *wanted, const struct item *item)
+{
+    if (item == NULL || wanted->state != WANTED_PRESENT) {
+        return item == NULL && wanted->state == WANTED_MISSING;
+    }
+    const struct kv_item now = item_view(item);
+    return now.ttl_ms == wanted->put.ttl_ms && now.lease == wanted->put.lease &&
+           view_compare(now.owner, wanted->put.owner) == 0 &&
+           view_compare(now.value, wanted->put.value) == 0;
+}
+
+/* A missing key may have been created and deleted again. */
+static bool has_changed(struct plan *plan, struct cs_view key, const struct item *item)
+{
+    struct kv_deletion deletion;
+    if (item != NULL) {
+        return item->modified_revision > plan->unchanged_until;
+    }
+    if (kv_next_deletion(plan->kv, key, &deletion) &&
+        view_compare(deletion.key, key) == 0) {
+        return deletion.revision > plan->unchanged_until;
+    }
+    const uint64_t position = changed_keys_find(
+        &plan->later, (struct key_cursor){BEFORE_KEY, key}, &plan->target.work);
+    return position != 0 &&
+           view_compare(history_key(&plan->kv->history, position), key) == 0;
+}
+
+/* NULL: the key owns no others. */
+static const struct owner *find_owned(const struct plan *plan, struct cs_view key)
+{
+    return expiries_find_owner(&plan->kv->items.expiries, key);
+}
+
+/* Ignores the key's owner, and the keys that its deletion would take along. */
+static enum undo_action judge_alone(struct plan *plan, const struct wanted *wanted)
+{
+    const struct operation *put = &wanted->put;
+    const struct item *item = items_find(&plan->kv->items, put->key);
+    struct kv_lease lease;
+    plan->target.work +=
+        (uint64_t)2 * WORK_OF_STEP + put->value.bytes / WORK_COPIED_BYTES;
+    if (is_same(wanted, item)) {
+        return UNDO_NOTHING;
+    }
+    if (has_changed(plan, put->key, item)) {
+        return UNDO_SKIP_CHANGED;
+    }
+    if (wanted->state != WANTED_PRESENT) {
+        return wanted->state == WANTED_ERASED ? UNDO_SKIP_ERASED : UNDO_DELETE;
+    }
+    if (put->ttl_ms > 0 && put->ttl_left_ms == 0) {
+        return UNDO_SKIP_EXPIRED;
+    }
+    if (put->ttl_ms > 0 && plan->kv->level < LEVEL_UNDO) {
+        return UNDO_SKIP_OLD_RELEASE;
+    }
+    if (put->lease != 0 &&
+        kv_find_lease(plan->kv, plan->query->user, put->lease, &lease) != REASON_NONE) {
+        return UNDO_SKIP_NO_LEASE;
+    }
+    if ((put->lease != 0 || put->owner.bytes > 0) && find_owned(plan, put->key) != NULL) {
+        return UNDO_SKIP_OWNING;
+    }
+    return item == NULL ? UNDO_CREATE : UNDO_UPDATE;
+}
+
+static bool is_put(enum undo_action action)
+{
+    return action == UNDO_CREATE || action == UNDO_UPDATE;
+}
+
+/* ---- owners ---- */
+
+/* True if the owner returns or has returned, or else existed for the preview and still does. */
+static bool will_have_owner(struct plan *plan, struct cs_view key)
+{
+    struct wanted owner;
+    if (undo_target_find(&plan->target, key, &owner) && owner.state == WANTED_PRESENT &&
+        owner.put.owner.bytes == 0 && owner.put.lease == 0) {
+        const enum undo_action action = judge_alone(plan, &owner);
+        if (action == UNDO_NOTHING || is_put(action)) {
+            return true;
+        }
+    }
+    struct kv_item item;
+    return kv_get(plan->kv, key, &item) == CS_OK && item.owner.bytes == 0 &&
+           item.lease == 0 && item.created_revision <= plan->query->as_of;
+}
+
+/* True if the undo reverts the write that made this item. */
+static bool is_reverted(const struct plan *plan, const struct kv_item *item)
+{
+    return item->modified_revision > plan->query->since &&
+           item->modified_revision <= plan->unchanged_until &&
+           range_has(plan->query->range, item->key);
+}
+
+/* Lists the owners that the preview has skipped for the sake of a key which has left them since. */
+static void find_former_owners(struct plan *plan)
+{
+    const struct history *history = &plan->kv->history;
+    const uint64_t as_of = plan->query->as_of;
+    const uint64_t first = history_find_after(history, larger(as_of, history->floor));
+    const uint64_t end = smaller(history->end, first + LIMIT_VISITED_KEYS);
+    const struct item *last = NULL;
+    for (uint64_t position = first; position < end; position++) {
+        const struct kv_item old = history_read_old(history, position).old;
+        if (old.owner.bytes == 0 || old.modified_revision > as_of ||
+            is_reverted(plan, &old)) {
+            continue;
+        }
+        const struct item *owner = items_find(&plan->kv->items, old.owner);
+        if (owner != NULL && owner != last &&
+            owner->modified_revision > plan->query->since) {
+            buffer_append(&plan->former_owners, (const void *)&owner,
+                          sizeof(struct item *));
+            last = owner;
+        }
+    }
+    plan->has_former_owners = true;
+    plan->former_work = (end - first) * WORK_OF_VISIT;
+}
+
+static bool was_owning(struct plan *plan, struct cs_view key)
+{
+    if (!plan->has_former_owners) {
+        find_former_owners(plan);
+    }
+    const struct item *item = items_find(&plan->kv->items, key);
+    const struct item *const *owners = (const void *)plan->former_owners.data;
+    const size_t count = plan->former_owners.bytes / sizeof(struct item *);
+    plan->target.work += count / WORK_OF_STEP;
+    for (size_t i = 0; i < count; i++) {
+        if (owners[i] == item) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if deleting the key would take along a key that the undo does not revert. */
+static bool would_cascade(struct plan *plan, struct cs_view key)
+{
+    const struct owner *owner = find_owned(plan, key);
+    struct expiry *owned = owner != NULL ? LIST_FIRST(&owner->owned) : NULL;
+    for (; owned != NULL; owned = LIST_NEXT(owned, owned)) {
+        const struct kv_item item = item_view(item_of_expiry(owned));
+        plan->target.work += WORK_OF_VISIT;
+        if (!is_reverted(plan, &item)) {
+            return true;
+        }
+    }
+    return was_owning(plan, key);
+}
+
+static bool may_write(const struct plan *plan, struct cs_view key)
+{
+    const struct account *account = kv_account_by_id(plan->kv, plan->query->user);
+    const struct user *user = kv_user_by_id(plan->kv, plan->query->user);
+    if (account != NULL) {
+        return !kv_auth_is_enabled(plan->kv) ||
+               account_may_run(account,
+                               &(struct command){.op = {.number = OP_PUT, .key = key}},
+                               &(struct branches){0}, &(struct missing_right){0});
+    }
+    return user == NULL || user->is_admin || user_is_granted(user, key, true);
+}
+
+/* Naming such an owner would have the whole page refused. A reader only previews. */
+static bool has_foreign_owner(const struct plan *plan, const struct operation *put)
+{
+    return !may_write(plan, put->owner) && may_write(plan, put->key);
+}
+
+static enum undo_action judge(struct plan *plan, const struct wanted *wanted)
+{
+    const enum undo_action action = judge_alone(plan, wanted);
+    if (action == UNDO_DELETE && would_cascade(plan, wanted->put.key)) {
+        return UNDO_SKIP_OWNING;
+    }
+    if (is_put(action) && wanted->put.owner.bytes > 0 &&
+        (has_foreign_owner(plan, &wanted->put) ||
+         !will_have_owner(plan, wanted->put.owner))) {
+        return UNDO_SKIP_NO_OWNER;
+    }
+    return action;
+}
+
+/* ---- the page ---- */
+
+static bool has_key(struct plan *plan, struct cs_view key)
+{
+    plan->target.work += plan->count / (4 * WORK_OF_STEP);
+    for (uint32_t i = 0; i < plan->count; i++) {
+        if (view_compare(plan->keys[i], key) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t count_bytes(struct cs_view key, struct cs_view value)
+{
+    return items_count_bytes(1, key.bytes + value.bytes);
+}
+
+/* False: the page is full. */
+static bool add(struct plan *plan, const struct wanted *wanted, enum undo_action action)
+{
+    const struct cs_view key = wanted->put.key;
+    struct undo_change change = {.action = action, .write = {.key = key}};
+    struct kv_item now = {0};
+    if (action == UNDO_NOTHING || (plan->has_pulled && has_key(plan, key))) {
+        return true;
+    }
+    if (!undo_is_skip(action)) {
+        (void)kv_get(plan->kv, key, &now);
+        change.revision = now.modified_revision;
+        change.current = plan->query->is_confirmed ? view_of(NULL, 0) : now.value;
+        change.write = wanted->put;
+    }
+    const size_t bytes = undo_change_bytes(&change);
+    if (plan->count == UNDO_PAGE_KEYS ||
+        (plan->count > 0 && plan->bytes + bytes > UNDO_PAGE_BYTES)) {
+        return false;
+    }
+    undo_change_pack(&plan->changes, &change);
+    plan->keys[plan->count++] = key;
+    plan->bytes += bytes;
+    plan->page.added_bytes += is_put(action) ? count_bytes(key, wanted->put.value) : 0;
+    if (now.version > 0) {
+        plan->page.removed_bytes += count_bytes(key, now.value);
+        plan->page.replaced_bytes +=
+            deletion_size_of_item(items_find(&plan->kv->items, key));
+    }
+    return true;
+}
+
+/* The same for a key on which the next one depends. */
+static bool pull(struct plan *plan, const struct wanted *wanted, enum undo_action action)
+{
+    plan->has_pulled |= action != UNDO_NOTHING;
+    return add(plan, wanted, action);
+}
+
+/* False: the page is full. */
+static bool pull_owner(struct plan *plan, const struct wanted *wanted)
+{
+    struct wanted owner;
+    if (wanted->put.owner.bytes == 0 ||
+        !undo_target_find(&plan->target, wanted->put.owner, &owner)) {
+        return true;
+    }
+    const enum undo_action action = judge(plan, &owner);
+    return !is_put(action) || pull(plan, &owner, action);
+}
+
+/* Reverts an owner's keys, and then deletes it, unless one of them must stay. False: likewise. */
+static bool add_deletion(struct plan *plan, const struct wanted *wanted)
+{
+    const struct owner *owner = find_owned(plan, wanted->put.key);
+    struct expiry *owned = owner != NULL ? LIST_FIRST(&owner->owned) : NULL;
+    for (; owned != NULL; owned = LIST_NEXT(owned, owned)) {
+        struct wanted member;
+        const enum undo_action action =
+            undo_target_find(&plan->target, item_key(item_of_expiry(owned)), &member)
+                ? judge(plan, &member)
+                : UNDO_NOTHING;
+        if (action == UNDO_NOTHING || undo_is_skip(action)) {
+            return add(plan, wanted, UNDO_SKIP_OWNING);
+        }
+        if (!pull_owner(plan, &member) || !pull(plan, &member, action)) {
+            return false;
+        }
+    }
+    return add(plan, wanted, UNDO_DELETE);
+}
+
+/* True if the write shrinks the data, and depends on no other. */
+static bool
+frees_space(const struct plan *plan, const struct operation *put, enum undo_action action)
+{
+    return action == UNDO_DELETE
+               ? find_owned(plan, put->key) == NULL
+               : action == UNDO_UPDATE && put->owner.bytes == 0 &&
+                     put->value.bytes <
+                         items_find(&plan->kv->items, put->key)->value_bytes;
+}
+
+/* False: the page ends before this key. */
+static bool visit(struct plan *plan, const struct wanted *wanted)
+{
+    const enum undo_action action = judge(plan, wanted);
+    if (plan->query->only_frees && !frees_space(plan, &wanted->put, action)) {
+        return true;
+    }
+    if (!plan->query->is_confirmed) {
+        return add(plan, wanted, action);
+    }
+    if (action == UNDO_DELETE) {
+        return add_deletion(plan, wanted);
+    }
+    return (!is_put(action) || pull_owner(plan, wanted)) && add(plan, wanted, action);
+}
+
+static void fill_page(struct plan *plan)
+{
+    const struct undo_query *query = plan->query;
+    const uint64_t work_max = plan->target.work + PAGE_WORK;
+    struct key_cursor cursor = key_cursor_at_start(
+        &(struct page_query){.range = query->range, .listing.after = query->after});
+    struct wanted wanted;
+    plan->page.after = query->after;
+    while (undo_target_next(&plan->target, cursor, &wanted)) {
+        if (plan->target.work > work_max || !visit(plan, &wanted)) {
+            plan->page.has_more = true;
+            return;
+        }
+        plan->page.after = wanted.put.key;
+        cursor = (struct key_cursor){AFTER_KEY, wanted.put.key};
+    }
+    if (query->backup != NULL && query->backup->has_more) {
+        plan->page.has_more = true;
+        plan->page.after = query->backup->after;
+    }
+}
+
+/* The history must be complete, which it is not while keys are marked. */
+static bool prepare(struct plan *plan)
+{
+    const struct kv *kv = plan->kv;
+    if (!kv_is_complete(kv)) {
+        plan->target.work = WORK_OF_TURN;
+        return false;
+    }
+    return undo_target_init(&plan->target, kv, plan->query) &&
+           (kv_forgotten_revision(kv) <= plan->unchanged_until ||
+            changed_keys_init(&plan->later, &kv->history,
+                              larger(plan->unchanged_until, kv->history.floor),
+                              kv->revision, WORK_OF_TURN, &plan->target.work));
+}
+
+bool undo_plan(const struct kv *kv,
+               const struct undo_query *query,
+               struct cs_buffer *out,
+               bool *out_has_more,
+               uint64_t *work)
+{
+    struct plan plan = {.kv = kv,
+                        .query = query,
+                        .unchanged_until = smaller(query->until, query->as_of),
+                        .page = {.as_of = query->as_of,
+                                 .level = kv->level,
+                                 .room_bytes = history_room(&kv->history)}};
+    const bool is_ready = prepare(&plan);
+    if (is_ready) {
+        fill_page(&plan);
+        plan.page.changes = view_of_buffer(&plan.changes);
+        undo_page_pack(out, &plan.page);
+    }
+    *out_has_more = plan.page.has_more;
+    *work += plan.target.work + plan.former_work + plan.bytes / WORK_COPIED_BYTES;
+    undo_target_fini(&plan.target);
+    changed_keys_fini(&plan.later);
+    buffer_fini(&plan.former_owners);
+    buffer_fini(&plan.changes);
+    return is_ready;
+}

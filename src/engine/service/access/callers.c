@@ -1,0 +1,255 @@
+#include "engine/service/access/callers.h"
+
+#include "base/check.h"
+#include "engine/kv/auth/account_rights.h"
+#include "protocol/wire/branches.h"
+
+static const struct user ROOT = {
+    .name = {(const uint8_t *)USER_ROOT_NAME, sizeof USER_ROOT_NAME - 1},
+    .is_admin = true,
+};
+
+/* ---- credentials ---- */
+
+/* The serial number of root's token with this credential, or 0. */
+static uint32_t
+find_root(const struct callers *callers, uint32_t kind, const uint8_t *credential)
+{
+    for (uint32_t i = 0; i < callers->root_count; i++) {
+        const struct token_digests *digests = &callers->roots[i].digests;
+        const uint8_t *own = kind == CREDENTIAL_HASH ? digests->hash : digests->key;
+        if (memcmp(own, credential, CREDENTIAL_BYTES) == 0) {
+            return callers->roots[i].serial;
+        }
+    }
+    return 0;
+}
+
+void callers_set_roots(struct callers *callers,
+                       const struct token_digests *roots,
+                       uint32_t count)
+{
+    struct root_token next[SERVICE_ROOTS_MAX] = {0};
+    CHECK(count <= SERVICE_ROOTS_MAX);
+    callers->last_serial++; // for callers_generation(), if tokens are only dropped
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t serial = find_root(callers, CREDENTIAL_HASH, roots[i].hash);
+        next[i].digests = roots[i];
+        next[i].serial = serial != 0 ? serial : ++callers->last_serial;
+    }
+    memcpy(callers->roots, next, sizeof next);
+    callers->root_count = count;
+}
+
+void callers_set_account(const struct callers *callers,
+                         const struct account *account,
+                         uint32_t generation,
+                         struct identity *identity)
+{
+    identity->user = account->user->id;
+    identity->generation = generation;
+    identity->checked = (uint32_t)callers_generation(callers);
+}
+
+static const struct user *find_account(struct callers *callers,
+                                       const struct caller *caller,
+                                       struct identity *out_identity)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    const struct account *account = NULL;
+    uint32_t generation = GENERATION_ANY;
+    if (!kv_auth_is_enabled(kv)) {
+        return NULL;
+    }
+    const uint32_t signer =
+        caller_has_login(caller)
+            ? login_tokens_find_signer(&callers->logins, caller->credential)
+            : 0;
+    if (caller->kind == CREDENTIAL_NAME) {
+        account = kv_account_by_name(kv, caller->credential);
+    } else if (signer != 0) {
+        const struct login_claim claim = login_claim_of(caller->credential);
+        account = kv_account_by_id(kv, claim.account);
+        generation = claim.generation;
+        if (account == NULL || account->generation != generation ||
+            !login_tokens_use(&callers->logins, caller)) {
+            return NULL;
+        }
+    }
+    if (account == NULL) {
+        return NULL;
+    }
+    callers_set_account(callers, account, generation, out_identity);
+    out_identity->signer = signer;
+    return account->user;
+}
+
+const struct user *callers_find(struct callers *callers,
+                                const struct caller *caller,
+                                struct identity *out_identity)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    const uint8_t *bytes = caller->credential.data;
+    const struct user *user = NULL;
+    *out_identity = (struct identity){0};
+    if (caller->kind == CREDENTIAL_NAME) { // no token's user is named root
+        user = callers->settings->security == SERVICE_OPEN
+                   ? NULL
+                   : kv_user_by_name(kv, caller->credential);
+        user = user != NULL ? user : find_account(callers, caller, out_identity);
+    } else if (caller_has_login(caller)) {
+        user = find_account(callers, caller, out_identity);
+    } else if (caller->credential.bytes != CREDENTIAL_BYTES) {
+        return NULL;
+    } else if (caller->kind == CREDENTIAL_HASH) {
+        out_identity->root = find_root(callers, CREDENTIAL_HASH, bytes);
+        user = out_identity->root != 0 ? &ROOT : kv_user_by_hash(kv, bytes);
+    } else if (caller->kind == CREDENTIAL_KEY) {
+        out_identity->root = find_root(callers, CREDENTIAL_KEY, bytes);
+        user = out_identity->root != 0 ? &ROOT : kv_user_by_key(kv, bytes);
+    }
+    if (user != NULL) {
+        out_identity->user = user->id;
+        out_identity->visibility =
+            user->is_admin || user->is_monitor ? SEES_ALL : SEES_REVISION;
+    }
+    return user;
+}
+
+const struct user *callers_user_of(const struct callers *callers,
+                                   const struct identity *identity)
+{
+    if (identity->generation != 0) {
+        const struct account *account =
+            kv_account_by_id(replica_state(callers->replica), identity->user);
+        return account != NULL ? account->user : NULL;
+    }
+    if (identity->user != 0) {
+        return kv_user_by_id(replica_state(callers->replica), identity->user);
+    }
+    for (uint32_t i = 0; i < callers->root_count; i++) {
+        if (callers->roots[i].serial == identity->root) {
+            return &ROOT;
+        }
+    }
+    return NULL;
+}
+
+/*
+ * Names a caller in the same way for limits, `consens top` and the audit log. Only a verified name
+ * counts: the user's, or else that of a client certificate.
+ */
+struct caller_key callers_identify(const struct user *user, const struct caller *caller)
+{
+    const struct cs_view name = user != NULL                      ? user->name
+                                : caller->kind == CREDENTIAL_NAME ? caller->credential
+                                                                  : view_of_text("");
+    return (struct caller_key){caller->address, caller_user_of(name), caller->source,
+                               name};
+}
+
+static bool is_account_revoked(const struct callers *callers,
+                               const struct identity *identity)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    if (!kv_auth_is_enabled(kv)) {
+        return callers->settings->security != SERVICE_OPEN;
+    }
+    const struct account *account = kv_account_by_id(kv, identity->user);
+    if (account == NULL || identity->generation == GENERATION_ANY) {
+        return account == NULL;
+    }
+    return identity->generation != account->generation ||
+           !login_tokens_has_signer(&callers->logins, identity->signer);
+}
+
+bool callers_is_revoked(const struct callers *callers, const struct identity *identity)
+{
+    if (identity_is_anonymous(identity)) {
+        return kv_auth_is_enabled(replica_state(callers->replica));
+    }
+    if (identity->generation != 0) {
+        return callers_must_check_again(callers, identity) &&
+               is_account_revoked(callers, identity);
+    }
+    return (identity->user != 0 || identity->root != 0) &&
+           callers_user_of(callers, identity) == NULL;
+}
+
+bool callers_has_lost_admin(const struct callers *callers,
+                            const struct identity *identity)
+{
+    const struct user *user = callers_user_of(callers, identity);
+    return callers_is_revoked(callers, identity) ||
+           (kv_auth_is_enabled(replica_state(callers->replica)) && user != NULL &&
+            !user->is_admin);
+}
+
+bool callers_must_check_again(const struct callers *callers,
+                              const struct identity *identity)
+{
+    return identity->generation != 0 &&
+           identity->checked != (uint32_t)callers_generation(callers);
+}
+
+bool callers_may_still_run(const struct callers *callers,
+                           struct identity *identity,
+                           const struct command *command)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    struct branches branches = {0};
+    struct missing_right missing = {0};
+    const char *reason = NULL;
+    if (kv_auth_is_enabled(kv) &&
+        ((command->op.number == OP_TXN &&
+          !branches_unpack(command->branches, callers->storage, &branches, &reason)) ||
+         !account_may_run(kv_account_by_id(kv, identity->user), command, &branches,
+                          &missing))) {
+        return false;
+    }
+    identity->checked = (uint32_t)callers_generation(callers);
+    return true;
+}
+
+uint64_t callers_generation(const struct callers *callers)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    return kv_user_removals(kv) + kv_auth_changes(kv) + callers->last_serial;
+}
+
+/* ---- responses ---- */
+
+#define SEE_STATUS "; /-/status, with the right monitor, has the reason"
+
+static const char NO_QUORUM[] =
+    "a majority of nodes cannot be reached. Nothing was applied, and local reads "
+    "(consistency=local) still work. Retry, or use another node" SEE_STATUS;
+static const char STARTING[] = "this node is starting or catching up. Nothing was "
+                               "applied. Retry, or use another node" SEE_STATUS;
+static const char NO_SPACE[] =
+    "the cluster has no space for this write, which was not applied. Reads and deletes "
+    "still work. Delete keys, or tell the operator" SEE_STATUS;
+
+/* The usual messages of these statuses have sizes, paths, or the state of other nodes. */
+static const char *const PLAIN_MESSAGES[CS_STATUS_COUNT] = {
+    [CS_NO_QUORUM] = NO_QUORUM,
+    [CS_NO_LEADER] = "no leader is known. Nothing was applied; retry shortly",
+    [CS_STARTING] = STARTING,
+    [CS_DISK_FULL] = NO_SPACE,
+    [CS_MEMORY_FULL] = NO_SPACE,
+};
+
+void identity_redact(const struct identity *identity, struct response *response)
+{
+    enum cs_status status = response->result.status;
+    if (status == CS_UNAUTHORIZED || identity->visibility == SEES_NOTHING) {
+        *response = (struct response){
+            .id = response->id,
+            .result.status = status,
+            .is_retryable = response->is_retryable,
+            .detail = status == CS_UNAUTHORIZED ? response->detail : view_of(NULL, 0),
+        };
+    } else if (identity->visibility != SEES_ALL && PLAIN_MESSAGES[status] != NULL) {
+        response->detail = view_of_text(PLAIN_MESSAGES[status]);
+    }
+}

@@ -1,0 +1,104 @@
+#include "engine/service/access/new_users.h"
+
+#include "engine/kv/auth/accounts.h"
+#include "engine/kv/auth/users.h"
+#include "engine/kv/txn/refusal_reason.h"
+#include "protocol/wire/user.h"
+
+static const char IS_ROOT[] =
+    "this is the root token, which cannot have a second name; \"consens token new\" "
+    "prints another";
+
+static struct cs_view hash_of(const struct user *user)
+{
+    return view_of(user->digests.hash, CREDENTIAL_BYTES);
+}
+
+enum cs_status new_users_check(struct callers *callers,
+                               const struct command *command,
+                               const char **out_text)
+{
+    struct user user;
+    struct error ignored;
+    struct identity identity;
+    if (!user_unpack(command->op.key, command->op.value, &user, &ignored)) {
+        return CS_OK; // the state refuses it
+    }
+    const struct caller holder = {.kind = CREDENTIAL_HASH, .credential = hash_of(&user)};
+    if (callers_find(callers, &holder, &identity) != NULL && identity.root != 0) {
+        *out_text = IS_ROOT;
+        return CS_MALFORMED;
+    }
+    return CS_OK;
+}
+
+static void add_rights(struct error *message, const struct user *user)
+{
+    struct cs_buffer text = {0};
+    struct json json = json_over(&text);
+    user_put_json(&json, user);
+    error_add(message, ". It has %.*s", (int)text.bytes, (const char *)text.data);
+    buffer_fini(&text);
+}
+
+static bool
+fits_instead(const struct kv *kv, const struct user *user, const struct user *namesake)
+{
+    uint64_t bytes = users_count_text_bytes(user);
+    for (const struct user *other = kv_user_after(kv, view_of(NULL, 0)); other != NULL;
+         other = kv_user_after(kv, other->name)) {
+        bytes += other != namesake ? users_count_text_bytes(other) : 0;
+    }
+    return bytes <= LIMIT_USERS_TEXT_BYTES;
+}
+
+void new_users_explain(const struct kv *kv,
+                       const struct operation *operation,
+                       struct response *response,
+                       struct error *message)
+{
+    struct user user;
+    struct error ignored;
+    if (response->trace.cause == REASON_TOO_MANY_USERS ||
+        !user_unpack(operation->key, operation->value, &user, &ignored)) {
+        return;
+    }
+    const struct user *namesake = kv_user_by_name(kv, user.name);
+    const struct user *holder = kv_user_by_hash(kv, user.digests.hash);
+    if (holder != NULL && holder != namesake) {
+        (void)error_set(message,
+                        "this token belongs to the user %.*s already, and cannot have a "
+                        "second name; \"consens token new\" prints another",
+                        (int)holder->name.bytes, (const char *)holder->name.data);
+        return;
+    }
+    if (kv_account_by_name(kv, user.name) != NULL) {
+        (void)error_set(message, "a user of etcd's API has this name: choose another, or "
+                                 "remove that user with etcdctl user delete");
+        return;
+    }
+    if (namesake == NULL || response->trace.cause != REASON_NAME_IN_USE) {
+        return;
+    }
+    bool is_same_token = user_has_same_token(namesake, &user);
+    bool has_same_rights = user_has_same_rights(namesake, &user);
+    if (is_same_token && has_same_rights) {
+        response->result.status = CS_OK;
+        response->trace.cause = REASON_NONE;
+        message->text[0] = '\0';
+        return;
+    }
+    (void)error_set(message, "a token with this name exists, and %s: ",
+                    is_same_token     ? "its rights differ"
+                    : has_same_rights ? "the token itself differs"
+                                      : "both the token and its rights differ");
+    if (!fits_instead(kv, &user, namesake)) {
+        error_add(message, "the new rights exceed the limit for all tokens together, so "
+                           "shorten them or remove other tokens");
+        return;
+    }
+    error_add(message, "choose another name, remove it first, or " USER_REPLACEABLE);
+    if (!has_same_rights) {
+        add_rights(message, namesake);
+    }
+}

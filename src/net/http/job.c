@@ -1,0 +1,571 @@
+/*
+ * job.c - each step returns JOB_GOES_ON after it has named the next, or else why the job stops.
+ */
+#include "net/http/job.h"
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "base/limits/memory.h"
+#include "base/socket.h"
+#include "net/http/connection_limit.h"
+#include "net/http/render.h"
+#include "net/http/streams.h"
+
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdlib.h>
+
+enum {
+    COPIED_BYTES_MAX = 16 * 1024, // a larger body is not copied behind the head
+    TURN_BYTES = 256 * 1024,      // sent before the other jobs get their turn
+    RESET_MS = 100,               // a round trip to the client
+};
+
+typedef enum job_outcome job_step(struct job *job);
+
+static job_step begin_exchange, respond, send_reply;
+
+static enum job_outcome go_to(struct job *job, job_step *step)
+{
+    job->step = step;
+    return JOB_GOES_ON;
+}
+
+static enum job_outcome respond_with_refusal(struct job *job)
+{
+    job->request.refusal = &job->refusal;
+    return go_to(job, respond);
+}
+
+static bool refuse_stopping(struct job *job)
+{
+    return refuse_and_close(&job->refusal, CS_STOPPING,
+                            "this node is shutting down; use another node");
+}
+
+/* ---- sending ----------------------------------------------------------------------- */
+
+// JOB_GOES_ON: `unsent` is empty.
+static enum job_outcome send_unsent(struct job *job)
+{
+    const struct connection *connection = job->connection;
+    for (size_t turn_bytes = 0; job->unsent.bytes > 0;) {
+        if (turn_bytes >= TURN_BYTES) {
+            return JOB_WANTS_OUTPUT;
+        }
+        ssize_t sent =
+            connection_send(connection->descriptor, connection->tls, job->unsent);
+        if (sent <= 0 && errno != EAGAIN) {
+            return JOB_CLOSES;
+        }
+        if (sent <= 0) {
+            job->sent_ms = job->sent_ms != 0 ? job->sent_ms : clock_now_ms();
+            bool is_late = clock_now_ms() - job->sent_ms >= CONNECTION_WRITE_PAUSE_MS;
+            return is_late ? JOB_CLOSES : JOB_WANTS_OUTPUT;
+        }
+        job->unsent = view_of(job->unsent.data + sent, job->unsent.bytes - (size_t)sent);
+        job->sent_ms = 0;
+        turn_bytes += (size_t)sent;
+    }
+    return JOB_GOES_ON;
+}
+
+static enum job_outcome fetch_more(struct job *job)
+{
+    struct refusal ignored = {0};
+    enum http_step step =
+        tls_check_client(job->connection->tls, &ignored) && !job->connection->is_reset
+            ? job->handler->read_more(job->exchange, &job->unsent)
+            : HTTP_STEP_FAILED;
+    if (step == HTTP_STEP_LATER) {
+        return JOB_WAITS;
+    }
+    if (step == HTTP_STEP_FAILED || job->unsent.bytes == 0 ||
+        job->unsent.bytes > job->more_bytes) {
+        return JOB_CLOSES;
+    }
+    job->more_bytes -= job->unsent.bytes;
+    job->step = send_reply;
+    return JOB_WANTS_OUTPUT; // one part in each turn
+}
+
+static enum job_outcome send_reply(struct job *job)
+{
+    enum job_outcome outcome = send_unsent(job);
+    if (outcome != JOB_GOES_ON) {
+        return outcome;
+    }
+    if (job->following.bytes > 0) {
+        job->unsent = job->following;
+        job->following = view_of(NULL, 0);
+        return JOB_GOES_ON;
+    }
+    if (job->more_bytes > 0) {
+        return go_to(job, fetch_more);
+    }
+    return job->is_keep_alive ? JOB_KEEPS : JOB_CLOSES;
+}
+
+static enum job_outcome begin_reply(struct job *job)
+{
+    struct http_reply copy = *job->reply;
+    const struct http_reply *reply = &copy;
+    copy.is_stranger = job->connection->is_stranger;
+    struct cs_buffer *out = &job->host->out;
+    bool has_body = reply->content_fields != NULL && !job->request.is_head;
+    bool is_apart =
+        has_body && reply->body.bytes > COPIED_BYTES_MAX && !reply->is_stranger;
+    job->is_replying = true;
+    job->is_keep_alive = job->body.framing.is_keep_alive && job->body.is_whole &&
+                         !job->refusal.must_close && !reply->must_close &&
+                         !reply->is_stranger &&
+                         !connection_limit_must_close(&job->connection->share) &&
+                         !atomic_load(&job->host->http->is_stopping);
+    const struct render_options options = {.now_s = clock_wall_s(),
+                                           .is_head = !has_body || is_apart,
+                                           .is_keep_alive = job->is_keep_alive};
+    render_reply(out, reply, &options);
+    size_t probe_bytes = job->probed_ms != 0 ? 1 : 0;
+    job->unsent = view_of(out->data + probe_bytes, out->bytes - probe_bytes);
+    if (reply->is_stranger) {
+        (void)connection_send_at_once(job->connection, job->unsent);
+        return JOB_CLOSES;
+    }
+    job->following = is_apart ? reply->body : view_of(NULL, 0);
+    job->more_bytes = has_body ? reply->more_bytes : 0;
+    job->step = send_reply;
+    enum job_outcome outcome = send_unsent(job);
+    if (job->unsent.bytes > 0) {
+        job->out = *out;
+        *out = (struct cs_buffer){0};
+    }
+    return outcome;
+}
+
+/* ---- bodies that nobody wants ------------------------------------------------------ */
+
+// Only an admitted request may wait for a body. False: it is not worth reading.
+static bool begin_discarding(struct job *job, bool may_wait)
+{
+    static const struct http_plan plan = {.body_name = "body",
+                                          .body_bytes_max = BODY_DISCARD_BYTES_MAX};
+    const struct framing *framing = &job->body.framing;
+    struct refusal ignored;
+    // A client that waits for "100 Continue" may never send its body.
+    if (framing->expects_continue || !body_begin(&job->body, &plan, 0, &ignored)) {
+        return false;
+    }
+    if (may_wait && !job->request.has_whole_body &&
+        (job->place.line != NULL || admission_enter(&job->host->lines[SERVER_REGULAR],
+                                                    &job->place, clock_now_ms()))) {
+        job->body.deadline_ms = BODY_DEADLINE_MS;
+    }
+    return true;
+}
+
+// False: later.
+static bool discard(struct job *job)
+{
+    struct refusal ignored;
+    return body_receive(&job->body, job->connection, &ignored) != HTTP_STEP_LATER ||
+           atomic_load(&job->host->http->is_ending);
+}
+
+static enum job_outcome discard_and_reply(struct job *job)
+{
+    return discard(job) ? begin_reply(job) : JOB_WANTS_INPUT;
+}
+
+static enum job_outcome refuse_body(struct job *job)
+{
+    job->refusal.must_close = !job->body.is_whole;
+    (void)refuse(&job->refusal, CS_MALFORMED,
+                 "this request takes no body: send it without one");
+    return respond_with_refusal(job);
+}
+
+static enum job_outcome expect_no_body(struct job *job)
+{
+    if (!discard(job)) {
+        return JOB_WANTS_INPUT;
+    }
+    return job->body.is_whole && job->body.data.bytes == 0 ? go_to(job, respond)
+                                                           : refuse_body(job);
+}
+
+/* ---- the request ------------------------------------------------------------------- */
+
+// etcd keeps the connection of a stream. After `Connection: close`, Python hides the socket, and
+// Patroni cannot shut it to leave a lost node. A stream has no room for a pipelined request.
+static enum stream_framing choose_framing(const struct job *job)
+{
+    const struct connection *connection = job->connection;
+    if (job->body.framing.is_http_1_0) {
+        return STREAM_UNTIL_CLOSE;
+    }
+    bool is_kept = connection->role.is_etcd && job->body.framing.is_keep_alive &&
+                   connection_unread(connection).bytes == 0;
+    return is_kept ? STREAM_KEEP_ALIVE : STREAM_CHUNKED;
+}
+
+static enum job_outcome begin_stream(struct job *job)
+{
+    struct http_stream *stream = job->reply->stream;
+    if (streams_add(job->host->http->streams, job->connection, stream,
+                    choose_framing(job), &job->refusal)) {
+        return JOB_STREAMS;
+    }
+    stream->destroy(stream);
+    job->body.framing.is_keep_alive = false;
+    return respond_with_refusal(job);
+}
+
+static enum job_outcome respond(struct job *job)
+{
+    // A long poll may have been applied, so the front decides on its reply.
+    if (job->plan.pool == HTTP_POOL_LONG_POLL && job->request.refusal == NULL &&
+        job->request.distrust == NULL &&
+        !tls_check_client(job->connection->tls, &job->refusal)) {
+        job->request.distrust = &job->refusal;
+    }
+    const struct http_reply *reply = job->reply = job->handler->respond(job->exchange);
+    if (reply == NULL) {
+        return JOB_WAITS;
+    }
+    // A front that demands no credential does not know that the port has refused its client.
+    bool is_stranger = reply->is_stranger || connection_lacks_tls(job->connection);
+    job->connection->is_stranger = is_stranger;
+    if (reply->stream != NULL) {
+        return begin_stream(job);
+    }
+    // The small body of a refused request is discarded, so that the connection can be reused.
+    bool must_close = job->refusal.must_close || reply->must_close || is_stranger;
+    return !must_close && job->body.name == NULL && begin_discarding(job, true)
+               ? go_to(job, discard_and_reply)
+               : begin_reply(job);
+}
+
+static enum job_outcome receive_body(struct job *job)
+{
+    enum job_outcome outcome = send_unsent(job); // 100 Continue
+    if (outcome != JOB_GOES_ON) {
+        return outcome;
+    }
+    enum http_step step = body_receive(&job->body, job->connection, &job->refusal);
+    if (step == HTTP_STEP_DONE) {
+        job->request.body = view_of_buffer(&job->body.data);
+        return go_to(job, respond);
+    }
+    if (step == HTTP_STEP_LATER &&
+        (!atomic_load(&job->host->http->is_ending) || refuse_stopping(job))) {
+        return JOB_WANTS_INPUT;
+    }
+    return respond_with_refusal(job);
+}
+
+static enum job_outcome begin_body(struct job *job)
+{
+    const struct http_plan *plan = &job->plan;
+    const struct framing *framing = &job->body.framing;
+    if (plan->body_name == NULL) {
+        return begin_discarding(job, !plan->is_stranger) ? go_to(job, expect_no_body)
+                                                         : refuse_body(job);
+    }
+    if (!body_begin(&job->body, plan, atomic_load(&job->host->http->body_deadline_ms),
+                    &job->refusal)) {
+        return respond_with_refusal(job);
+    }
+    // The listener holds the connection under its limits for incomplete heads.
+    if (plan->is_stranger && !job->request.has_whole_body) {
+        if (!framing->is_chunked && job->connection->awaited_bytes == 0) {
+            return JOB_AWAITS_BODY;
+        }
+        (void)refuse_and_close(&job->refusal, CS_MALFORMED,
+                               "a %s without a token must have a Content-Length, and "
+                               "follow its head at once",
+                               plan->body_name);
+        return respond_with_refusal(job);
+    }
+    if (framing->expects_continue) {
+        job->unsent = view_of_text("HTTP/1.1 100 Continue\r\n\r\n");
+    }
+    return go_to(job, receive_body);
+}
+
+static enum job_outcome await_admission(struct job *job)
+{
+    if (job->place.is_waiting) {
+        if (clock_now_ms() - job->place.since_ms < LIMIT_HTTP_QUEUE_MS &&
+            !atomic_load(&job->host->http->is_stopping)) {
+            return JOB_WAITS;
+        }
+        admission_leave(&job->place);
+        job->is_overdue = true;
+    }
+    return go_to(job, begin_exchange);
+}
+
+// A write that gets no place is tried once, if regular places are ample: its lock may be free.
+static bool enter_long_poll(struct job *job, uint64_t now_ms)
+{
+    struct admission_queue *line = &job->host->lines[SERVER_LONG_POLLS];
+    struct limit_claim claim = {
+        RESOURCE_HTTP_POLLS,
+        .caller = {view_of_text(job->request.address), .user = job->plan.user}};
+    if (job->place.line != NULL || admission_enter(line, &job->place, now_ms) ||
+        admission_enter_reserve(line, &job->place, &claim)) {
+        job->share = limit_hold(&claim);
+        return true;
+    }
+    if (!job->is_overdue) {
+        return false;
+    }
+    (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
+    job->request.no_wait = &job->refusal;
+    line = &job->host->lines[SERVER_REGULAR];
+    return job->plan.is_write &&
+           atomic_load(&line->admission->count) < line->admission->size / 2 &&
+           admission_enter(line, &job->place, now_ms);
+}
+
+// Precedes the body, so that a refused request occupies no memory while its body trickles in.
+static enum job_outcome admit(struct job *job)
+{
+    bool is_long_poll = job->plan.pool == HTTP_POOL_LONG_POLL;
+    struct admission_queue *line =
+        &job->host->lines[is_long_poll ? SERVER_LONG_POLLS : SERVER_REGULAR];
+    uint64_t now_ms = clock_now_ms();
+    if (is_long_poll ? enter_long_poll(job, now_ms)
+                     : job->plan.pool == HTTP_POOL_NONE || job->place.line != NULL ||
+                           admission_enter(line, &job->place, now_ms)) {
+        return begin_body(job);
+    }
+    if (!job->is_overdue) {
+        // Planning it again costs less than keeping thousands of exchanges.
+        job->handler->finish(job->exchange);
+        job->exchange = NULL;
+        admission_await(line, &job->place, now_ms);
+        job->step = await_admission;
+        return JOB_WAITS;
+    }
+    if (atomic_load(&job->host->http->is_stopping)) {
+        (void)refuse_stopping(job);
+        return respond_with_refusal(job);
+    }
+    if (!is_long_poll) {
+        const struct limit_claim claim = {RESOURCE_HTTP_REQUESTS,
+                                          .capacity = line->admission->size};
+        (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
+    }
+    job->refusal.must_close = !job->request.has_whole_body;
+    return respond_with_refusal(job);
+}
+
+static enum job_outcome make_plan(struct job *job)
+{
+    enum http_step step = job->handler->plan(job->exchange, &job->plan);
+    if (step == HTTP_STEP_LATER) {
+        return JOB_WAITS;
+    }
+    return step == HTTP_STEP_DONE && job->request.refusal == NULL ? admit(job)
+                                                                  : go_to(job, respond);
+}
+
+static bool check_transport(struct job *job)
+{
+    struct tls *tls = job->connection->tls;
+    if (connection_lacks_tls(job->connection)) {
+        return refuse_and_close(&job->refusal, CS_MALFORMED,
+                                "this node accepts only HTTPS: use https://");
+    }
+    if (!tls_check_client(tls, &job->refusal)) {
+        job->request.client_name = (struct cs_view){0};
+        return false;
+    }
+    return true;
+}
+
+static enum job_outcome begin_exchange(struct job *job)
+{
+    const struct framing *framing = &job->body.framing;
+    if (job->request.refusal == NULL && !check_transport(job)) {
+        job->request.refusal = &job->refusal;
+    }
+    job->request.has_whole_body =
+        !framing->is_chunked &&
+        framing->content_bytes <= connection_unread(job->connection).bytes;
+    job->plan = (struct http_plan){0};
+    job->exchange = job->handler->begin(
+        job->host->sessions[job->connection->role.is_etcd], &job->request);
+    return go_to(job, make_plan);
+}
+
+/* ---- clients that disconnect ------------------------------------------------------- */
+
+// From here on, the worker's events keep the connection's state up to date.
+static void begin_watching(struct job *job, bool is_long_poll)
+{
+    struct connection *connection = job->connection;
+    job->is_watched = true;
+    job->is_muted = false;
+    if (is_long_poll) { // detects a dead machine within 25 s, as base/socket.h does
+        connection_keep_alive(connection->descriptor, 5, TCP_KEEPCNT, 3);
+    }
+    (void)connection_notice_end(connection);
+    connection->has_hung_up =
+        connection->has_hung_up || has_hung_up(connection->descriptor);
+}
+
+// A closed socket responds to data with a reset, a half-closed one does not. Every reply begins
+// with "HTTP/", so its first byte serves as the probe.
+static void probe(struct job *job)
+{
+    struct connection *connection = job->connection;
+    struct pollfd reset = {.fd = connection->descriptor}; // poll() always reports errors
+    if (connection_send(connection->descriptor, connection->tls, view_of_text("H")) ==
+        1) {
+        job->probed_ms = clock_now_ms();
+    }
+    connection->is_reset = connection->is_reset || poll(&reset, 1, 0) > 0;
+}
+
+static enum http_presence check_client(struct http_client *client, bool is_long_poll)
+{
+    struct job *job = (struct job *)client;
+    const struct connection *connection = job->connection;
+    if (!job->is_watched) {
+        begin_watching(job, is_long_poll);
+    }
+    // Before the whole request is in, and during the reply, a probe would corrupt the output.
+    if (connection->has_hung_up && !is_long_poll && job->probed_ms == 0 &&
+        job->step == respond && !job->is_replying) {
+        probe(job);
+    }
+    if (connection->is_reset || (is_long_poll && connection->has_hung_up) ||
+        job->request.distrust != NULL) {
+        return HTTP_GONE;
+    }
+    return job->probed_ms != 0 && clock_now_ms() - job->probed_ms < RESET_MS
+               ? HTTP_UNSURE
+               : HTTP_PRESENT;
+}
+
+/* ---- the job ----------------------------------------------------------------------- */
+
+// Keeps the difference between an absent and an empty text.
+static struct cs_view copy_text(uint8_t **to, struct cs_view text)
+{
+    if (text.data == NULL) {
+        return text;
+    }
+    uint8_t *copy = memcpy(*to, text.data, text.bytes);
+    *to += text.bytes;
+    return view_of(copy, text.bytes);
+}
+
+static struct job *copy_request(const struct http_request *request,
+                                struct cs_view client_name)
+{
+    size_t bytes = request->method.bytes + request->host.bytes + request->path.bytes +
+                   request->query.bytes + client_name.bytes;
+    for (size_t i = 0; i < request->field_count; i++) {
+        bytes += sizeof(struct http_field) + request->fields[i].name.bytes +
+                 request->fields[i].value.bytes;
+    }
+    struct job *job = alloc_bytes(sizeof *job + bytes);
+    memset(job, 0, sizeof *job);
+    uint8_t *to = (uint8_t *)&job->fields[request->field_count];
+    job->request.method = copy_text(&to, request->method);
+    job->request.host = copy_text(&to, request->host);
+    job->request.path = copy_text(&to, request->path);
+    job->request.query = copy_text(&to, request->query);
+    job->request.client_name = copy_text(&to, client_name);
+    for (size_t i = 0; i < request->field_count; i++) {
+        job->fields[i].name = copy_text(&to, request->fields[i].name);
+        job->fields[i].value = copy_text(&to, request->fields[i].value);
+    }
+    job->request.fields = job->fields;
+    job->request.field_count = request->field_count;
+    job->request.is_head = request->is_head;
+    return job;
+}
+
+struct job *
+job_new(struct job_host *host, struct connection *connection, const struct job_head *head)
+{
+    struct http *http = host->http;
+    uint8_t name[TLS_NAME_BYTES];
+    struct job *job =
+        copy_request(&head->request, connection->tls != NULL
+                                         ? tls_copy_client_name(connection->tls, name)
+                                         : view_of(NULL, 0));
+    job->client = (struct http_client){.check = check_client,
+                                       .descriptor = connection->descriptor,
+                                       .memo = &connection->memo};
+    job->host = host;
+    job->connection = connection;
+    job->step = begin_exchange;
+    job->handler =
+        connection->role.is_etcd ? http->fronts.etcd_handler : http->fronts.handler;
+    job->body.framing = head->framing;
+    job->request.address = connection->address;
+    job->request.descriptor = connection->descriptor;
+    job->request.is_tls = connection->tls != NULL;
+    job->request.is_stranger = connection->is_stranger;
+    job->request.is_metrics_port = connection->role.is_metrics;
+    job->request.client = &job->client;
+    job->request.is_stopping = &http->is_stopping;
+    if (head->request.refusal != NULL) {
+        job->refusal = head->refusal;
+        job->request.refusal = &job->refusal;
+    }
+    return job;
+}
+
+// The engine or the front counts a large reply, and body.c a large body.
+static void count_memory(struct job *job)
+{
+    size_t bytes = sizeof *job + job->connection->head_bytes + job->out.capacity_bytes +
+                   job->connection->input.capacity_bytes +
+                   (job->body.reserved_bytes == 0 ? job->body.data.capacity_bytes : 0);
+    if (bytes != job->counted_bytes) {
+        memory_count(MEMORY_TRANSFERS, &job->counted_bytes, bytes);
+    }
+}
+
+enum job_outcome job_advance(struct job *job)
+{
+    enum job_outcome outcome = JOB_GOES_ON;
+    while (outcome == JOB_GOES_ON) {
+        outcome = job->step(job);
+    }
+    if (outcome < JOB_KEEPS) {
+        count_memory(job);
+        job->host->login_count -= job->is_login;
+        bool is_login = job->client.login.amount > 0;
+        // A request that is planned again after its wait for admission keeps its new place.
+        if (is_login && job->step == respond) {
+            admission_leave(&job->place);
+        }
+        job->is_login = is_login && job->place.line == NULL;
+        job->host->login_count += job->is_login;
+    }
+    return outcome;
+}
+
+void job_destroy(struct job *job)
+{
+    if (job->exchange != NULL) {
+        job->handler->finish(job->exchange);
+    }
+    admission_leave(&job->place);
+    limit_return(&job->share);
+    job->host->login_count -= job->is_login;
+    body_fini(&job->body);
+    buffer_fini(&job->out);
+    if (job->counted_bytes > 0) {
+        memory_count(MEMORY_TRANSFERS, &job->counted_bytes, 0);
+    }
+    free(job);
+}

@@ -1,0 +1,519 @@
+/*
+ * worker.c - sockets are polled level-triggered, and stay armed for input from one request to the
+ * next. So an ordinary request costs no epoll_ctl(). Input that nobody wants disarms its socket.
+ */
+#include "net/http/worker.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/clock.h"
+
+#include <pthread.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+enum {
+    EVENTS_MAX = 256,
+    TICK_MS = 100,
+    // A busy client's next request arrives within this time. Later, the listener holds its
+    // connection, under the limits for idle ones.
+    LINGER_MS = 100,
+    KEPT_INPUT_BYTES_MAX = 8 * 1024,
+    // Jobs in no pool, beyond the two times server/http/threads that may wait for the cluster.
+    // Further heads wait unparsed. Logins have their own limit.
+    UNPOOLED_RESERVE = 256,
+    GATHER_REQUESTS_MIN = 5, // with fewer in progress, a further one is rarely there
+    GATHERS_MAX = 3,         // in a turn, because each delays the requests before it
+    FRONTS = 2,
+};
+
+enum state { READY, BUSY, KEPT }; // of a connection
+
+struct front {
+    const struct http_handler *handler; // NULL: the node does not have its port
+    void *context;
+    bool has_event;
+};
+
+struct worker {
+    struct job_host host; // must come first
+    struct front fronts[FRONTS];
+    int poll;
+    int waker; // eventfd
+    pthread_mutex_t lock;
+    struct connection_list given; // under the lock
+    atomic_bool is_busy;          // apart from those
+    struct connection_list ready; // have a head
+    struct connection_list kept;  // after a reply; oldest first
+    struct job_list jobs;
+    uint32_t job_count;
+    // The jobs that can run. Those in no pool, such as health checks, do not wait for the others.
+    struct job_list urgent;
+    struct job_list runnable;
+    struct job_list heavy; // nor do small requests wait for all of these
+    uint64_t heavy_us;     // until then they yield, for as long as they last ran (Q6)
+    uint64_t now_ms;       // of the turn
+    uint64_t tick_ms;
+    uint64_t parse_until_us;
+    uint32_t gather_count; // in this turn
+};
+
+/* ---- connections ------------------------------------------------------------------- */
+
+// NULL: the list is empty.
+static struct connection *take_first(struct connection_list *list)
+{
+    struct connection *first = TAILQ_FIRST(list);
+    if (first != NULL) {
+        TAILQ_REMOVE(list, first, links);
+    }
+    return first;
+}
+
+// 0: not at all. If the kernel has no memory for it, the ticks still drive the connection.
+static void
+poll_for(const struct worker *worker, struct connection *connection, uint32_t events)
+{
+    if (events != connection->polled) {
+        int operation = events == 0               ? EPOLL_CTL_DEL
+                        : connection->polled == 0 ? EPOLL_CTL_ADD
+                                                  : EPOLL_CTL_MOD;
+        struct epoll_event event = {.events = events, .data.ptr = connection};
+        if (epoll_ctl(worker->poll, operation, connection->descriptor, &event) == 0) {
+            connection->polled = events;
+        }
+    }
+}
+
+static void release(const struct worker *worker,
+                    struct connection *connection,
+                    void (*give_back)(struct listener *listener,
+                                      struct connection *connection))
+{
+    poll_for(worker, connection, 0);
+    give_back(worker->host.http->listener, connection);
+}
+
+void worker_close(struct worker *worker, struct connection *connection)
+{
+    release(worker, connection, listener_drain);
+}
+
+static void make_ready(struct worker *worker, struct connection *connection)
+{
+    connection->state = READY;
+    TAILQ_INSERT_TAIL(&worker->ready, connection, links);
+}
+
+// The listener limits the time and memory of incomplete heads, so it gets those.
+static void keep(struct worker *worker, struct connection *connection)
+{
+    connection_end_request(connection);
+    if (connection->head_bytes > 0) {
+        make_ready(worker, connection);
+    } else if (connection_has_input(connection)) {
+        release(worker, connection, listener_keep);
+    } else {
+        if (connection->input.capacity_bytes > KEPT_INPUT_BYTES_MAX) {
+            buffer_fini(&connection->input);
+        }
+        connection->state = KEPT;
+        connection->since_ms = worker->now_ms;
+        TAILQ_INSERT_TAIL(&worker->kept, connection, links);
+        poll_for(worker, connection, EPOLLERR | EPOLLIN | EPOLLRDHUP);
+    }
+}
+
+static void receive_head(struct worker *worker, struct connection *connection)
+{
+    bool is_open = connection_receive_head(connection);
+    TAILQ_REMOVE(&worker->kept, connection, links);
+    if (connection->head_bytes > 0) {
+        make_ready(worker, connection);
+    } else {
+        bool is_over = !is_open && !connection_has_input(connection);
+        release(worker, connection, is_over ? listener_drop : listener_keep);
+    }
+}
+
+/* ---- jobs -------------------------------------------------------------------------- */
+
+static void unschedule(struct job *job)
+{
+    if (job->run_list != NULL) {
+        TAILQ_REMOVE(job->run_list, job, run_links);
+        job->run_list = NULL;
+    }
+}
+
+static void wake(struct http_client *client)
+{
+    struct job *job = (struct job *)client;
+    struct worker *worker = (struct worker *)job->host;
+    struct job_list *list = client->is_heavy          ? &worker->heavy
+                            : job->place.line == NULL ? &worker->urgent
+                                                      : &worker->runnable;
+    if (job->run_list != list) {
+        unschedule(job);
+        job->run_list = list;
+        TAILQ_INSERT_TAIL(list, job, run_links);
+    }
+}
+
+static void
+suspend(const struct worker *worker, const struct job *job, enum job_outcome outcome)
+{
+    struct connection *connection = job->connection;
+    uint32_t events = EPOLLERR;
+    events |= outcome == JOB_WANTS_INPUT || !job->is_muted ? EPOLLIN : 0;
+    events |= outcome == JOB_WANTS_OUTPUT ? EPOLLOUT : 0;
+    events |= connection->has_hung_up ? 0 : EPOLLRDHUP;
+    poll_for(worker, connection,
+             connection->is_reset && outcome == JOB_WAITS ? 0 : events);
+}
+
+static void end_job(struct worker *worker, struct job *job, enum job_outcome outcome)
+{
+    struct connection *connection = job->connection;
+    size_t body_bytes = (size_t)job->body.framing.content_bytes;
+    unschedule(job);
+    TAILQ_REMOVE(&worker->jobs, job, links);
+    worker->job_count--;
+    connection->job = NULL;
+    job_destroy(job);
+    if (outcome == JOB_KEEPS) {
+        keep(worker, connection);
+    } else if (outcome == JOB_AWAITS_BODY) {
+        connection_await_body(connection, body_bytes);
+        release(worker, connection, listener_keep);
+    } else {
+        release(worker, connection,
+                outcome == JOB_STREAMS ? listener_drop : listener_drain);
+    }
+}
+
+static void run(struct worker *worker, struct job *job)
+{
+    unschedule(job);
+    job->client.is_heavy = false;
+    enum job_outcome outcome = job_advance(job);
+    if (outcome < JOB_KEEPS) {
+        job->is_muted = job->is_muted && outcome != JOB_WANTS_INPUT;
+        suspend(worker, job, outcome);
+    } else {
+        end_job(worker, job, outcome);
+    }
+}
+
+void worker_serve(struct worker *worker,
+                  struct connection *connection,
+                  const struct job_head *head)
+{
+    struct job *job = job_new(&worker->host, connection, head);
+    job->client.wake = wake;
+    connection->job = job;
+    connection->state = BUSY;
+    TAILQ_INSERT_TAIL(&worker->jobs, job, links);
+    worker->job_count++;
+    run(worker, job);
+}
+
+// Returns whether requests still wait.
+static bool admit_waiting(struct worker *worker)
+{
+    bool has_waiting = false;
+    for (size_t i = 0; i < SERVER_POOLS; i++) {
+        struct admission_queue *line = &worker->host.lines[i];
+        struct place *place = NULL;
+        bool is_due = admission_is_due(line, worker->now_ms);
+        while (is_due && (place = admission_next(line)) != NULL) {
+            wake((void *)((char *)place - offsetof(struct job, place)));
+        }
+        has_waiting = has_waiting || !TAILQ_EMPTY(&line->waiting);
+    }
+    return has_waiting;
+}
+
+static void run_some(struct worker *worker, struct job_list *list)
+{
+    uint64_t until_us = TAILQ_EMPTY(list) ? 0 : clock_now_us() + HTTP_TURN_US;
+    while (!TAILQ_EMPTY(list)) {
+        run(worker, TAILQ_FIRST(list));
+        if (clock_now_us() >= until_us) {
+            break;
+        }
+    }
+}
+
+/* ---- the loop ---------------------------------------------------------------------- */
+
+static void take_given(struct worker *worker)
+{
+    eventfd_t ignored = 0;
+    struct connection *connection = NULL;
+    (void)eventfd_read(worker->waker, &ignored);
+    CHECK(pthread_mutex_lock(&worker->lock) == 0);
+    while ((connection = take_first(&worker->given)) != NULL) {
+        make_ready(worker, connection);
+        atomic_store(&worker->is_busy, true);
+    }
+    CHECK(pthread_mutex_unlock(&worker->lock) == 0);
+    if (atomic_load(&worker->host.http->is_stopping)) {
+        worker->tick_ms = 0;
+    }
+}
+
+static void
+take_event(struct worker *worker, struct connection *connection, uint32_t events)
+{
+    struct job *job = connection->job;
+    connection->is_reset = connection->is_reset || (events & (EPOLLERR | EPOLLHUP)) != 0;
+    connection->has_hung_up =
+        connection->has_hung_up || connection->is_reset || (events & EPOLLRDHUP) != 0;
+    if (connection->state == KEPT) {
+        receive_head(worker, connection);
+    } else if (connection->state == READY) {
+        poll_for(worker, connection, 0);
+    } else {
+        // If the client has ended TLS, reading causes another event, now with EPOLLRDHUP.
+        if ((events & EPOLLIN) != 0) {
+            job->is_muted = !job->is_watched || connection->has_hung_up ||
+                            !connection_notice_end(connection);
+        }
+        wake(&job->client);
+    }
+}
+
+// Returns whether a front has more to do.
+static bool advance_fronts(struct worker *worker)
+{
+    bool has_more = false;
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+        struct front *front = &worker->fronts[i];
+        has_more = front->handler->advance(worker->host.sessions[i], front->has_event) ||
+                   has_more;
+        front->has_event = false;
+    }
+    return has_more;
+}
+
+static void tick(struct worker *worker)
+{
+    struct job *job = NULL;
+    struct connection *oldest = NULL;
+    worker->tick_ms = worker->now_ms + TICK_MS;
+    TAILQ_FOREACH(job, &worker->jobs, links)
+    {
+        wake(&job->client);
+    }
+    while ((oldest = TAILQ_FIRST(&worker->kept)) != NULL &&
+           worker->now_ms - oldest->since_ms >= LINGER_MS) {
+        TAILQ_REMOVE(&worker->kept, oldest, links);
+        release(worker, oldest, listener_keep);
+    }
+}
+
+static bool can_parse(const struct worker *worker)
+{
+    const struct admission_queue *lines = worker->host.lines;
+    uint32_t unpooled_count = worker->job_count - worker->host.login_count -
+                              lines[SERVER_REGULAR].count -
+                              lines[SERVER_LONG_POLLS].count;
+    return !TAILQ_EMPTY(&worker->ready) &&
+           unpooled_count <
+               2 * worker->host.http->settings->http_threads + UNPOOLED_RESERVE;
+}
+
+// Sends the requests of the last turn. Returns the timeout for epoll_wait().
+static int prepare_wait(struct worker *worker)
+{
+    bool has_more = advance_fronts(worker);
+    bool has_waiting = admit_waiting(worker);
+    bool is_busy = worker->job_count > 0 || !TAILQ_EMPTY(&worker->ready);
+    atomic_store(&worker->is_busy, is_busy);
+    if (has_more || !TAILQ_EMPTY(&worker->urgent) || !TAILQ_EMPTY(&worker->runnable) ||
+        !TAILQ_EMPTY(&worker->heavy) || can_parse(worker)) {
+        return 0;
+    }
+    if (has_waiting) {
+        return ADMISSION_RETRY_MS;
+    }
+    if (!is_busy && TAILQ_EMPTY(&worker->kept)) {
+        return -1;
+    }
+    return worker->tick_ms > worker->now_ms ? (int)(worker->tick_ms - worker->now_ms) : 0;
+}
+
+static void take_events(struct worker *worker, int timeout_ms)
+{
+    struct epoll_event events[EVENTS_MAX];
+    int count = epoll_wait(worker->poll, events, EVENTS_MAX, timeout_ms);
+    worker->now_ms = clock_now_ms();
+    for (int i = 0; i < count; i++) {
+        void *source = events[i].data.ptr;
+        if (source == NULL) {
+            take_given(worker);
+        } else if (source == &worker->fronts[0] || source == &worker->fronts[1]) {
+            ((struct front *)source)->has_event = true;
+        } else {
+            take_event(worker, source, events[i].events);
+        }
+    }
+}
+
+void worker_turn(struct worker *worker)
+{
+    take_events(worker, prepare_wait(worker));
+    (void)advance_fronts(worker);
+    if (worker->now_ms >= worker->tick_ms) {
+        tick(worker);
+    }
+    run_some(worker, &worker->urgent);
+    run_some(worker, &worker->runnable);
+    bool has_others = !TAILQ_EMPTY(&worker->urgent) || !TAILQ_EMPTY(&worker->runnable) ||
+                      can_parse(worker);
+    if (!TAILQ_EMPTY(&worker->heavy) &&
+        (!has_others || clock_now_us() >= worker->heavy_us)) {
+        const uint64_t began_us = clock_now_us();
+        run_some(worker, &worker->heavy);
+        worker->heavy_us = 2 * clock_now_us() - began_us;
+    }
+    worker->parse_until_us = 0;
+    worker->gather_count = 0;
+}
+
+static bool has_time_to_parse(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+    if (worker->parse_until_us == 0) {
+        worker->parse_until_us = now_us + HTTP_TURN_US;
+    }
+    return now_us < worker->parse_until_us;
+}
+
+// Reads the heads that have arrived during this turn, without waiting. Their requests then share a
+// round of consensus with those already parsed, and a round costs far more than a request.
+static void maybe_gather(struct worker *worker)
+{
+    if (TAILQ_EMPTY(&worker->ready) && worker->gather_count < GATHERS_MAX &&
+        worker->host.lines[SERVER_REGULAR].count >= GATHER_REQUESTS_MIN &&
+        has_time_to_parse(worker)) {
+        worker->gather_count++;
+        take_events(worker, 0);
+    }
+}
+
+struct connection *worker_await_head(struct worker *worker)
+{
+    maybe_gather(worker);
+    while (!atomic_load(&worker->host.http->is_ending)) {
+        if (can_parse(worker) && has_time_to_parse(worker)) {
+            return take_first(&worker->ready);
+        }
+        worker_turn(worker);
+    }
+    return NULL;
+}
+
+/* ---- starting and stopping --------------------------------------------------------- */
+
+struct worker *worker_new(struct http *http, uint32_t index)
+{
+    struct worker *worker = alloc_bytes(sizeof *worker);
+    *worker = (struct worker){
+        .host.http = http,
+        .fronts = {{.handler = http->fronts.handler, .context = http->fronts.context},
+                   {.handler = http->fronts.etcd_handler,
+                    .context = http->fronts.etcd_context}},
+        .poll = epoll_create1(EPOLL_CLOEXEC),
+        .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+        .lock = PTHREAD_MUTEX_INITIALIZER};
+    for (size_t i = 0; i < SERVER_POOLS; i++) {
+        admission_init_line(&worker->host.lines[i], &http->pools[i], index);
+    }
+    TAILQ_INIT(&worker->given);
+    TAILQ_INIT(&worker->ready);
+    TAILQ_INIT(&worker->kept);
+    TAILQ_INIT(&worker->jobs);
+    TAILQ_INIT(&worker->urgent);
+    TAILQ_INIT(&worker->runnable);
+    TAILQ_INIT(&worker->heavy);
+    struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL
+    if (epoll_ctl(worker->poll, EPOLL_CTL_ADD, worker->waker, &woken) != 0) {
+        worker_destroy(&worker);
+    }
+    return worker;
+}
+
+void worker_begin(struct worker *worker)
+{
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+        struct front *front = &worker->fronts[i];
+        worker->host.sessions[i] =
+            front->handler->open(front->context, worker->poll, front);
+    }
+}
+
+static void drop_all(const struct worker *worker, struct connection_list *list)
+{
+    struct connection *connection = NULL;
+    while ((connection = take_first(list)) != NULL) {
+        release(worker, connection, listener_drop);
+    }
+}
+
+void worker_end(struct worker *worker)
+{
+    struct job *job = NULL;
+    while ((job = TAILQ_FIRST(&worker->jobs)) != NULL) {
+        (void)job_advance(job);
+        end_job(worker, job, JOB_CLOSES);
+    }
+    drop_all(worker, &worker->ready);
+    drop_all(worker, &worker->kept);
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+        worker->fronts[i].handler->close(worker->host.sessions[i]);
+    }
+    buffer_fini(&worker->host.out);
+}
+
+void worker_destroy(struct worker **worker)
+{
+    struct worker *ending = *worker;
+    *worker = NULL;
+    if (ending != NULL) {
+        drop_all(ending, &ending->given);
+        (void)close(ending->poll);
+        (void)close(ending->waker);
+        free(ending);
+    }
+}
+
+/* ---- other threads ----------------------------------------------------------------- */
+
+void worker_alert(struct worker *worker)
+{
+    CHECK(eventfd_write(worker->waker, 1) == 0);
+}
+
+void worker_give(struct worker *worker, struct connection *connection)
+{
+    CHECK(pthread_mutex_lock(&worker->lock) == 0);
+    bool was_empty = TAILQ_EMPTY(&worker->given);
+    TAILQ_INSERT_TAIL(&worker->given, connection, links);
+    CHECK(pthread_mutex_unlock(&worker->lock) == 0);
+    if (was_empty) {
+        worker_alert(worker);
+    }
+}
+
+bool worker_is_busy(struct worker *worker)
+{
+    CHECK(pthread_mutex_lock(&worker->lock) == 0);
+    bool is_busy = !TAILQ_EMPTY(&worker->given) || atomic_load(&worker->is_busy);
+    CHECK(pthread_mutex_unlock(&worker->lock) == 0);
+    return is_busy;
+}

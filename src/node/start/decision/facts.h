@@ -1,0 +1,143 @@
+/*
+ * facts.h - all that the decision of a start depends on (table.c). Each fact is true or false.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_NODE_START_DECISION_FACTS_H
+#define CONSENS_NODE_START_DECISION_FACTS_H
+
+// clang-format off
+enum start_fact {
+    NO_FACT,
+
+    /* ---- the settings ---- */
+    SET_ETCD,      // the node was started as etcd
+    SET_JOIN,      // server/join in any form, or initial-cluster-state=existing
+    SET_URL,       // ... with a URL
+    SET_JOIN_ONLY, // ... with the value `only`
+    SET_REJOIN,
+    SET_ADOPT,
+    SET_FORCE,     // etcd's force-new-cluster
+    SET_NAME,      // etcd's name, if the directory has another
+    SET_RESTORE,
+    SET_RECOVER,
+    SET_SURVIVOR,  // server/recover names this node
+    SET_OUTSIDER,  // ... or one that the settings do not list
+    SET_EVIDENCE,  // ... and has the form NODE:CLUSTER_ID:NAMES
+
+    /* ---- the node's directory ---- */
+    DISK_NODE,       // it has a superblock
+    DISK_READABLE,   // ... that is valid
+    DISK_CONFIG,     // it has a Config, or may have one
+    DISK_STARTED,    // ... with START, so it may have voted
+    DISK_UNUSED,     // no cluster can start with it unless it runs again
+    DISK_RESTORED,   // it began with a backup or an import
+    DISK_BY_SETTING, // ... through server/restore
+    DISK_IMPORTING,  // ... of etcd's files, which have not all been moved yet
+    DISK_SAME,       // ... and still hold the data with which it got its Config
+    DISK_KEPT,       // a subdirectory has the files of an earlier cluster
+    DISK_HALTED,
+    DISK_REMOVED,    // ... because its member was removed
+    DISK_TWICE,      // it is the smaller of two recoveries
+    DISK_REPLACED,   // it has stopped at its successor
+    DISK_STAYED,     // its cluster has served beside the successor that replies
+    DISK_LOST,       // it is of the cluster that server/recover names
+    DISK_RECOVERED,  // it is of that cluster's successor
+    DISK_GROWN,      // its members have changed since a recovery
+    DISK_MISPLACED,  // it belongs to another node
+
+    /* ---- other files ---- */
+    FILES_IN_ETCD,   // `consens server` was given a data-dir
+    FILES_IN_NATIVE, // `consens etcd` was given the data of `consens server`
+    FILES_IN_MEMBER, // ... or the folder `member` of a data-dir
+    FILES_RENAMED,   // a single node's data is there under another name
+    FILES_SNAP,      // etcd's `snap` is in place
+    FILES_ETCD,      // that, or its `wal`
+    FILES_WAL_DIR,   // its --wal-dir has segments
+    FILES_MOVED,     // before-consens has its database
+    FILES_NESTED,    // a whole `member` was moved into this one
+    FILES_PENDING,   // this process is taking etcd's files over
+    FILES_PARTIAL,   // ... and could not execute all of their WAL
+    FILES_ALARM,     // ... and has found the alarm CORRUPT there
+    FILES_CORRUPT,   // ... which names this member
+    FILES_FETCHED,   // ... and has begun to fetch a peer's data instead
+    FILES_BAD,       // the backup of server/restore cannot be used
+    FILES_CHANGED,   // ... has changed since the restore
+
+    /* ---- questions before the node runs ---- */
+    URL_ASKED,
+    URL_OTHER,     // another cluster responds there
+    URL_WIPED,     // ... a fellow member that has lost its disk, and serves alone
+    URL_RESTORED,  // ... one from a backup or a recovery
+    URL_SUCCESSOR, // ... the recovery of this node's cluster
+    URL_STRANGE,   // this node's cluster, whose present members neither know nor call it
+    URL_ABSENT,    // ... and have none of its name
+    PORT_ASKED,
+    PORT_DIALED,   // somebody connects to the peer port, or a member of etcd's list runs
+
+    /* ---- the member index ---- */
+    SELF_ALONE,    // the node knows no other
+    INDEX_GIVEN,   // the previous run has named it (Z6)
+    SELF_JOINED,   // the node came through a URL, or through etcdctl member add
+    SELF_FOUNDER,  // it is one of the nodes that the settings list
+    SELF_LEARNER,
+    SELF_FOLLOWS,  // it is content with a leader
+
+    /* ---- the peers ---- */
+    PEERS_LEADER,     // of this node's cluster
+    PEERS_QUORUM,     // that, or enough voters respond to elect one
+    PEERS_ALL,        // every member responds
+    PEERS_STAY,       // one says that the cluster has been serving
+    PEERS_RETURNED,   // none does, and enough voters for a quorum have replied
+    PEERS_EMPTY,      // so many voters are empty that no quorum is possible
+    PEERS_EVIDENCE,   // each other voter is empty, is no newer, or is given up by name
+    PEERS_NEWER,      // a survivor has a newer log
+    PEERS_SURVIVOR,   // a member has the name that server/recover gives
+    PEERS_SUCCESSOR,  // the recovery of this node's cluster is heard
+    PEERS_REPLACED,   // ... at a member's address
+    PEERS_SUPERSEDED, // a restored cluster has the names of too many voters (Z14)
+    PEERS_SIBLING,    // another recovery of the lost cluster is heard
+    PEERS_LARGER,     // ... which has several members
+    PEERS_OTHER,      // another cluster replies at a member's address
+    PEERS_FORK,       // a copy of the only voter replies, and has dropped this node
+    PEERS_CALL,       // another cluster has a member of this node's name
+    PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
+    PEERS_DATA,       // a node with the data of a cluster is heard
+    PEERS_LATER,      // this process has heard of a member that is no founder
+    PEERS_WILLING,    // all other founders wait for a restore, or have restored
+    PEERS_VOID,       // all respond without START, and one has another directory now
+
+    /* ---- a takeover, while the node has no leader ---- */
+    TAKEOVER_IMPORTED, // the node began with etcd's data, and has never followed a leader
+    TAKEOVER_SPLIT,    // it has followed one, and a peer waits with a log that etcd used
+    TAKEOVER_WAITING,  // a peer waits with etcd's data, and shares no Config with it
+    TAKEOVER_EMPTY,    // this node or a peer has none
+    TAKEOVER_FORMED,   // a peer belongs to a cluster without this directory
+    TAKEOVER_SILENT,   // a peer does not respond
+
+    RANKS_ALL,      // the ranks of all founders' logs are heard (C14)
+    RANKS_CONFLICT, // ... and their data differs more than the ranks explain
+    RANKS_OWN,      // the best log of those that are heard is this node's
+    RANKS_NEWER,    // ... has a higher rank than this node's
+    RANKS_SAME,     // ... gives the state that this node has
+    RANKS_PARTIAL,  // ... could not be executed
+    RANKS_RESTORED, // ... is that of a restore, on which etcd has never run
+
+    /* ---- the memory of the process ---- */
+    WAS_RUN,       // this is a restart within the process
+    WAS_EMPTY,     // it began without data, and was free to found a cluster
+    WAS_OUTLIVED,  // the cluster has had a quorum with this server/recover; also a note
+    WAS_FORCED,    // likewise with force-new-cluster
+    WAS_SUCCEEDED, // its successor was heard
+    WAS_SERVING,   // the cluster has been serving, and has not merely returned
+    WAS_FROZEN,    // so the messages that arrive now may be old
+    WAS_MEMBER,    // so a removal is meant for this process
+    WAS_DROPPED,   // the node has found that it is no member
+    WAS_STAGED,    // it runs on an empty stage until it is admitted (Z14)
+    WAS_FAILURE,   // the directory could not be recovered
+
+    START_FACTS,
+};
+// clang-format on
+
+#endif

@@ -1,0 +1,58 @@
+/*
+ * peer_facts.h - the facts of a start that follow from the settings, the log and the peers.
+ *
+ * Thread: that of the replica. No I/O.
+ */
+#ifndef CONSENS_NODE_START_DECISION_PEER_FACTS_H
+#define CONSENS_NODE_START_DECISION_PEER_FACTS_H
+
+#include "config/recovery.h"
+#include "engine/replica/inspect.h"
+#include "node/start/decision/member_index.h"
+#include "node/start/decision/table.h"
+#include "node/start/decision/takeover_facts.h"
+
+enum { RECOVERY_GENERATION = 1 }; // of the first Config of a recovered cluster
+
+struct peer_facts { // begins as zero, and lasts as long as the process
+    struct start start;
+    const struct settings *settings;
+    struct recovery_value recovery;
+    struct paxos_id cluster_id;
+    struct error stayed; // the successors in the directory's note; the caller sets it
+    uint64_t old_leader_until_ms;
+    struct takeover_facts takeover;
+    // For messages:
+    struct paxos_id other; // the last other cluster that was heard
+    uint32_t newer;        // masks of members
+    uint32_t unproven;
+    uint32_t unwilling;
+    struct error later; // the names of members that are no founders
+};
+
+/* Before each run. `settings` must outlive it. */
+void peer_facts_take_settings(struct peer_facts *known, const struct settings *settings);
+/* Once the log is open. */
+void peer_facts_take_config(struct peer_facts *known,
+                            const struct paxos_config *config,
+                            struct paxos_id origin);
+void peer_facts_take_layout(struct peer_facts *known, const struct member_layout *layout);
+/* While the node runs: takes the facts of the peers, and then a step. */
+struct start_plan peer_facts_step(struct peer_facts *known,
+                                  struct replica *replica,
+                                  const struct member_layout *layout,
+                                  uint64_t now_ms);
+
+bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor);
+
+struct survivor_log {
+    struct paxos_ballot accepted; // round 0: unknown
+    bool has_slots;               // the next two are known; otherwise they are 0
+    cs_slot length;
+    cs_slot decided;
+};
+
+/* The rule for choosing a survivor (M7), as far as the other one's figures are known. */
+bool survivor_is_newer(const struct survivor_log *other, const struct survivor_log *own);
+
+#endif

@@ -1,0 +1,293 @@
+#include "node/start/decision/reasons.h"
+
+#include <string.h>
+
+#define WAITS "{node} waits to take over from etcd, "
+
+// clang-format off
+// Neither of two clusters is the newer one, so only their keys can be compared.
+#define GIVE_UP                                                                          \
+    "Each may have writes that the other lacks: back up both, and compare the output "   \
+    "of consens export --from FILE. To give one up with its writes, stop its nodes, "    \
+    "move their directories aside, and join them to the other (recovery.md)"
+#define UNRELATED                                                                        \
+    "If the clusters are unrelated, an address was reused: correct it, and change no "   \
+    "data. Otherwise one has replaced the other. " GIVE_UP
+
+static const struct {
+    enum engine_exit code;
+    const char *text;
+} REASONS[START_REASONS] = {
+[WHY_NONE] = {.text = ""},
+[WHY_BESIDE_ETCD] = {ENGINE_EXIT_DAMAGED,
+    "{data}/member holds the data of consens, and also files of etcd ({detail}), as a "
+    "restore leaves them. Nothing was changed. To serve etcd's, replace the whole "
+    "directory by the restored one, which discards the data of consens. To keep that, "
+    "move etcd's files elsewhere"},
+[WHY_TAKEOVER_GONE] = {ENGINE_EXIT_DAMAGED,
+    "{data}/member was taken over from etcd, but the data in its directory consens is "
+    "gone. To rejoin the other members, run etcdctl member remove and member add "
+    "there, and set initial-cluster-state=existing. If no member has data left, "
+    "restore a snapshot or undo the migration (move-from-etcd.md); both lose later "
+    "writes"},
+[WHY_PARTIAL_LOG] = {ENGINE_EXIT_DAMAGED,
+    "no member has a better log than this one, but {failure}"},
+[WHY_CORRUPT] = {ENGINE_EXIT_DAMAGED,
+    "etcd has the alarm CORRUPT, and a migration could give one member's wrong data to "
+    "all" START_ETCD_AGAIN "all, find the corrupt one with etcdctl endpoint "
+    "hashkv --cluster, remove it, run etcdctl alarm disarm, and try again"},
+[WHY_FORCE_CORRUPT] = {ENGINE_EXIT_DAMAGED,
+    "force-new-cluster is refused, because etcd has marked this member as corrupt. "
+    "Use the flag on another member; writes that it had not received are lost. To "
+    "keep this data all the same, first start etcd with the flag, and run etcdctl "
+    "alarm disarm"},
+[WHY_TAKEOVER_LEFT] = {.text =
+    "{node} has taken over from etcd, but has not served, and other members have "
+    "imported again. Their data may be newer, so do not recover from this node: stop "
+    "it, undo its migration (move-from-etcd.md), and start it again"},
+[WHY_TAKEOVER_SPLIT] = {.text =
+    "other members wait with etcd's data, but {node} has served, {found}. Either side "
+    "may have writes that the other lacks, so first start any member that is down. An "
+    "undo discards this node's writes since the migration, but saves them in a backup. "
+    "If etcd may have served since, undo the migration here (move-from-etcd.md), and "
+    "compare consens export --from BACKUP with etcdctl get. Otherwise give up the data "
+    "of the waiting members: stop them, and restart this node with force-new-cluster"},
+[WHY_TAKEOVER_FORMED] = {.text = WAITS
+    "{found}. The directories of {formed} belong to a cluster of consens already. "
+    "Either side may be newer: etcdctl endpoint status shows their revision. If they "
+    "do not serve, follow their logs first; an undo there saves and discards their "
+    "later writes. To give up this node's data and join them, move it aside, run "
+    "etcdctl member remove and member add there, and set "
+    "initial-cluster-state=existing. To give up theirs for a restore, replace them "
+    "too"},
+[WHY_TAKEOVER_DIFFERS] = {.text = WAITS
+    "{found}. The members differ, so no cluster forms. To finish a restore, which "
+    "discards later writes, restore one snapshot on all. Otherwise a member has "
+    "missed a change of members, or is empty or corrupt" START_ETCD_AGAIN
+    "those with data, and let them catch up. Compare them with etcdctl endpoint hashkv "
+    "--cluster, remove any member that is empty or corrupt, and try again"},
+[WHY_TAKEOVER_RESTORED] = {.text = WAITS
+    "{found}. There is no response from {silent}: the cluster forms once all members "
+    "are restored and run. If one is lost for good, start all others, and if they "
+    "still say this, restore again with an initial-cluster that omits it"},
+[WHY_TAKEOVER_SILENT] = {.text = WAITS
+    "{found}. There is no response from {silent}: the cluster forms once all members "
+    "are migrated, so start the same release of consens there. If it runs already, a "
+    "member may have missed a change of members. That needs etcd, and so does the "
+    "removal of a member that is lost for good" START_ETCD_AGAIN "all that are left, "
+    "let them catch up, run etcdctl member remove for a lost one, and try again. Only "
+    "if etcd cannot serve, restart one node with force-new-cluster while the others "
+    "run: it compares their logs, and names the next step"},
+[WHY_TAKEOVER_WAITS] = {.text = WAITS
+    "{found}"},
+[WHY_TAKEOVER_FETCHES] = {.text = WAITS
+    "and fetches the data of {best}"},
+[WHY_IN_MEMBER] = {ENGINE_EXIT_DAMAGED,
+    "{data} is the folder member of a data-dir. A new cluster there would be empty. To "
+    "serve its data, set data-dir to the directory above"},
+[WHY_IN_NATIVE] = {ENGINE_EXIT_DAMAGED,
+    "{data} holds the data of consens server, which a node that starts as etcd does not "
+    "read. A new cluster there would be empty. Run consens server on it as before, or "
+    "choose another data-dir"},
+[WHY_IN_ETCD] = {ENGINE_EXIT_DAMAGED,
+    "{detail} holds etcd's data, which consens server does not read. A new cluster "
+    "there would be empty, and clients would take all keys for deleted. To serve that "
+    "data, run consens etcd with etcd's flags. Choose another directory with --data or "
+    "server/data to restore a snapshot instead. move-from-etcd.md has both ways"},
+[WHY_RENAMED] = {ENGINE_EXIT_DAMAGED,
+    "{detail}, but {node} would begin empty in {directory}. To keep the data, give this "
+    "node that name: set CONSENS_NODE={former}, or write {former}=HOST in "
+    "CONSENS_NODES. Otherwise move the data elsewhere"},
+[WHY_REJOIN_UNREADABLE] = {ENGINE_EXIT_DAMAGED,
+    "server/rejoin cannot tell to which cluster the data directory {directory} "
+    "belonged: its superblock is damaged, or of a later release. Move it aside, and "
+    "start the node with --join"},
+[WHY_REMOVED] = {ENGINE_EXIT_REMOVED,
+    "{detail}"},
+[WHY_HALTED] = {ENGINE_EXIT_DAMAGED,
+    "{node} halted in an earlier run, and a restart will not help. {detail}. Once its "
+    "data directory is safe to use again, remove {directory}/halted and start the node. "
+    "Deleting its volume also ends the halt, but loses all data that no other node "
+    "holds"},
+[WHY_SMALLER_RECOVERY] = {ENGINE_EXIT_DAMAGED,
+    "server/recover has taken effect twice. The other recovered cluster has more "
+    "members, so this node serves no more. Each side may hold writes that the other "
+    "lacks; consens recover FILE saves them. To join that cluster, start this node "
+    "with an empty directory. To keep this one instead, stop the other's nodes and "
+    "delete {directory}/recovered-twice"},
+[WHY_RESTORED_JOINS] = {ENGINE_EXIT_DAMAGED,
+    "the data directory {directory} holds a restored backup, which begins a new "
+    "cluster. If that cluster already runs, join it with an empty directory. Otherwise "
+    "omit --join"},
+[WHY_OTHER_CLUSTER] = {ENGINE_EXIT_DAMAGED,
+    "the data directory {directory} belongs to another cluster than {url}. To keep "
+    "this node in its cluster, omit --join. To join the other one without this data, "
+    "choose an empty directory with --data, or move this one aside"},
+[WHY_OUT_OF_TOUCH] = {ENGINE_EXIT_DAMAGED,
+    "all members that the data directory {directory} knows have left the cluster at "
+    "{url}, and the present ones do not call this address. If this node has moved, "
+    "start it once at its old address. Otherwise move the directory aside to join again"},
+[WHY_MISPLACED] = {ENGINE_EXIT_DAMAGED,
+    "{detail}"},
+[WHY_REJOIN_ALONE] = {ENGINE_EXIT_SETTINGS,
+    "server/rejoin knows no member to ask. List the members in the settings, or start "
+    "the node with --join=URL"},
+[WHY_EXISTING_ALONE] = {ENGINE_EXIT_REFUSED,
+    "initial-cluster-state is existing, but the data directory is empty and "
+    "initial-cluster names no other member. To found a cluster, set the state to new. "
+    "To join one, {join}"},
+[WHY_REPLACED] = {ENGINE_EXIT_DAMAGED,
+    "this node's cluster was recovered, and the new cluster {other} has replied at a "
+    "member's address. This node does not serve beside it. Each side may hold writes "
+    "that the other lacks; consens recover FILE saves them. If the recovery was a "
+    "mistake, stop the new cluster's nodes and move their directories aside, delete "
+    "{directory}/replaced on each old node that has it, and restart those. Otherwise "
+    "move {directory} aside, and {join}"},
+[WHY_BESIDE_SUCCESSOR] = {.text =
+    "two clusters serve: this one, and its recovery {other} at a member's address. "
+    GIVE_UP},
+[WHY_BESIDE_PREDECESSOR] = {.text =
+    "two clusters serve: this one, and the cluster {other} that it was recovered from. "
+    GIVE_UP},
+[WHY_BESIDE_OTHER] = {.text =
+    "another cluster ({other}) responds at a member's address. " UNRELATED},
+[WHY_CALLED] = {.text =
+    "a member of another cluster ({other}) calls this node by its name. " UNRELATED},
+[WHY_DROPPED_BY_COPY] = {.text =
+    "the only voter runs on a copy of its directory, and has dropped this node, which "
+    "it did not hear at its start. This node may have writes that the copy lacks: stop "
+    "it, and save them with consens recover FILE. To return without them, move "
+    "{directory} aside, and {join}"},
+[WHY_EMPTY_ADOPTS] = {.text =
+    "the data directory {directory} is empty, so there is nothing to adopt, and no "
+    "cluster forms. Put the copy there and restart the node. To begin empty, restart it "
+    "without --adopt"},
+[WHY_EMPTY_JOINS_ONLY] = {.text =
+    "the data directory {directory} is empty, and server/join is only, so this node "
+    "waits for a member. If no member has data left, set server/restore. To begin "
+    "empty, set server/join = 1 and restart the node"},
+[WHY_EMPTY_BESIDE_KEPT] = {.text =
+    "this node waits to join a cluster, and founds none, because {directory}/{kept} "
+    "holds its earlier data. consens recover FILE saves that. To begin empty, move it "
+    "elsewhere and restart the node"},
+[WHY_RECOVER_NEEDS_JOIN] = {.text =
+    "server/recover = {recover} has taken effect on another node. Restart this one with "
+    "server/join = 1, so that it keeps its data aside and joins the new cluster"},
+[WHY_RECOVER_JOINS] = {.text =
+    "server/recover = {recover} has taken effect on another node. This one joins the "
+    "new cluster soon"},
+[WHY_RECOVER_BESIDE_QUORUM] = {.text =
+    "server/recover = {recover} has begun a new cluster, although the old one has a "
+    "quorum, or has had one since. " GIVE_UP},
+[WHY_RECOVER_NO_MEMBER] = {.text =
+    "server/recover = {recover} has no effect: no member is named {survivor}. Correct "
+    "or remove the setting"},
+[WHY_RECOVER_HAS_QUORUM] = {.text =
+    "server/recover = {recover} has no effect, because the cluster has a quorum. Remove "
+    "the setting"},
+[WHY_RECOVER_FAILED] = {.text =
+    "server/recover = {recover} has failed on this node: {failure}"},
+[WHY_RECOVER_WAITS] = {.text =
+    "server/recover = {recover} waits for {survivor} to recover the cluster. This node "
+    "then joins it"},
+[WHY_RECOVER_OUTLIVED] = {.text =
+    "server/recover = {recover} has no effect, because the cluster has had a quorum "
+    "since it was set. To recover, start this node once without the setting, and then "
+    "with it"},
+[WHY_RECOVER_NEWER] = {.text =
+    "server/recover = {recover} waits, because the log of {newer} is newer than this "
+    "node's, and may hold acknowledged writes. Name that node in the setting. To give "
+    "those writes up, stop it, and add its name after a final colon"},
+[WHY_RECOVER_NO_EVIDENCE] = {.text =
+    "server/recover = {recover} waits for {unproven}, which may have newer data. Start "
+    "each, with its own directory or an empty one. To give up the data of a node, "
+    "append its name to the value; separate names by commas"},
+[WHY_RECOVER_SOON] = {.text =
+    "server/recover = {recover} takes effect within 15 s, unless a quorum responds"},
+[WHY_RECOVER_TWICE] = {.text =
+    "server/recover = {recover} has taken effect twice: a second recovered cluster "
+    "runs. " GIVE_UP},
+[WHY_RECOVER_DONE] = {.text =
+    "server/recover = {recover} has taken effect: this is the recovered cluster. Remove "
+    "the setting (CONSENS_RECOVER)"},
+[WHY_RECOVER_OTHER_ID] = {.text =
+    "server/recover = {recover} has no effect: the id of this node's cluster is "
+    "{cluster}. Correct or remove the setting"},
+[WHY_RECOVER_NO_DATA] = {.text =
+    "server/recover = {recover} has no effect: this node has no data to recover. It "
+    "joins the cluster if there is one, and founds none. Give it its volume, name a "
+    "node that has data, or remove the setting"},
+[WHY_RECOVER_OUTSIDER] = {.text =
+    "server/recover = {recover} names {survivor}, which is no founder and has not "
+    "called. No empty cluster forms meanwhile. Start that node, add it to the list of "
+    "nodes, or correct or remove the setting"},
+[WHY_FORCE_DIALED] = {.text =
+    "force-new-cluster waits, because another member is running. This node knows of "
+    "no newer log, but has not seen the log of {unranked}, which may hold "
+    "acknowledged writes: if possible, start consens etcd there to compare it. To "
+    "give those writes up, stop all other members and restart this node"},
+[WHY_FORCE_EMPTY] = {.text =
+    "force-new-cluster has recovered nothing, because {data} held no data. If you "
+    "expected some, stop this node before clients write, and correct data-dir. Otherwise "
+    "remove the flag, and restart the node"},
+[WHY_FORCE_SPENT] = {.text =
+    "force-new-cluster has no further effect: since it was set, the cluster has been "
+    "recovered or has had a quorum. Remove it, and restart the node: it acts again only "
+    "after a start without it"},
+[WHY_FORCE_FAILED] = {.text =
+    "force-new-cluster has failed on this node: {failure}"},
+[WHY_FORCE_NEWER] = {.text =
+    "force-new-cluster waits, because the log of {newer} is newer than this node's, and "
+    "may hold acknowledged writes. Stop this node, and use the flag there. To give those "
+    "writes up, stop that member"},
+[WHY_RESTORE_DONE] = {.text =
+    "server/restore restored this cluster {restored}. Remove the setting "
+    "(CONSENS_RESTORE): after the loss of all volumes it would bring that backup back"},
+[WHY_RESTORE_UNUSED] = {.text =
+    "server/restore names the backup {backup}, which this node has not used. Remove the "
+    "setting (CONSENS_RESTORE): after the loss of all volumes it would bring that "
+    "backup back"},
+[WHY_RESTORE_LATER] = {.text =
+    "server/restore has no effect: a cluster exists with the later members {later}, "
+    "whose data may be newer than the backup. This node waits to join it. If its "
+    "majority is lost, replace this setting by the server/recover that their status "
+    "gives. To restore the backup instead, stop them and restart all founders"},
+[WHY_RESTORE_HEARS_DATA] = {.text =
+    "server/restore has no effect: another node has the data of a cluster. This node "
+    "waits to join it"},
+[WHY_RESTORE_WAITS] = {.text =
+    "server/restore takes effect only if all founders are running, are empty and have "
+    "the setting. This node waits for {unwilling}"},
+[WHY_RESTORE_BAD_FILE] = {.text =
+    "server/restore cannot be used, so no cluster forms: {failure}. Correct the file or "
+    "the setting; the node then goes on by itself"},
+};
+// clang-format on
+
+/* Replaces each {name} with its word, so that messages can be constants. An unknown name stays. */
+void start_format(const char *text, const struct start_word *words, struct error *out)
+{
+    out->text[0] = '\0';
+    for (const char *at = text; *at != '\0';) {
+        size_t bytes = *at == '{' ? strcspn(at, "}") + 1 : strcspn(at, "{");
+        const struct start_word *word = words;
+        while (word->name != NULL && (*at != '{' || strlen(word->name) + 2 != bytes ||
+                                      memcmp(word->name, at + 1, bytes - 2) != 0)) {
+            word++;
+        }
+        if (word->name != NULL) {
+            error_add(out, "%s", word->text);
+        } else {
+            error_add(out, "%.*s", (int)bytes, at);
+        }
+        at += bytes;
+    }
+}
+
+// Turns the table's reason into the operator's message and the process's exit code.
+enum engine_exit
+start_explain(enum start_reason reason, const struct start_word *words, struct error *out)
+{
+    start_format(REASONS[reason].text, words, out);
+    return REASONS[reason].code;
+}

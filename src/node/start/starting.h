@@ -1,0 +1,56 @@
+/*
+ * starting.h - takes a node through the phases of node/start/decision/table.h: it gathers the facts
+ * of each, takes a step, and does what the plan says.
+ *
+ * Thread: main for the first two phases and between runs; the engine thread for the rest.
+ */
+#ifndef CONSENS_NODE_START_STARTING_H
+#define CONSENS_NODE_START_STARTING_H
+
+#include "node/start/disk_facts.h"
+#include "node/start/restore_setting.h"
+
+struct engine;
+
+struct starting { // begins as zero, and lasts as long as the process
+    struct disk_facts found;
+    enum start_action next; // is done before the log is opened
+    bool may_found;
+    bool is_renamed;         // for the recovery of this run (Z18)
+    struct settings renamed; // from then on; before, it has no nodes
+    bool has_new_index;      // the next run takes the own index of `address_book` (Z6)
+    struct address_book address_book;
+    struct restore_setting restore_setting;
+    struct error warnings[START_WARNINGS]; // for the status; "": none
+    uint64_t watch_ms;                     // of the next regular step
+    // While the node runs on a stage (Z14):
+    struct paxos_id former; // the cluster of the old files
+    struct files old_files; // read-only: `consens recover` may read them meanwhile
+    struct settings staged;
+};
+
+static inline bool starting_has(const struct starting *starting, enum start_fact fact)
+{
+    return starting->found.peer_facts.start.facts[fact];
+}
+
+/* Begins a run. Its settings are then in found.peer_facts. `settings` must outlive the process. */
+enum engine_exit starting_look(struct starting *starting,
+                               const struct settings *settings,
+                               struct error *out_error);
+/* Once the directory is locked. */
+enum engine_exit starting_lock(struct engine *engine, struct error *out_error);
+/* Before the log is opened: replaces the files, if that is due. It may take minutes. */
+enum engine_exit starting_prepare(struct engine *engine, struct error *out_error);
+/*
+ * Once the log is open: fills in the members' layout. With --join=URL this may block for a while.
+ */
+enum engine_exit starting_choose_index(struct engine *engine, struct error *out_error);
+/* After each turn. It may set the engine's exit code. */
+void starting_watch(struct engine *engine, uint64_t now_ms);
+/* The core has found that the node is no member. True: it must restart, and not exit. */
+bool starting_rejoins(struct starting *starting);
+/* Ends a run. */
+void starting_end(struct engine *engine);
+
+#endif

@@ -1,0 +1,107 @@
+/*
+ * access.h - the caller of a request, and the users that the state holds.
+ *
+ * A front only records the caller's credential. The service finds the user and checks the rights.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_PROTOCOL_API_ACCESS_H
+#define CONSENS_PROTOCOL_API_ACCESS_H
+
+#include "base/bytes.h"
+#include "base/limits.h"
+
+#define USER_ROOT_NAME "root"
+
+enum { CREDENTIAL_BYTES = 32 }; // of a SHA-256 hash, and of a CURVE key
+
+enum credential_kind {
+    CREDENTIAL_NONE = 0,
+    CREDENTIAL_HASH, // the SHA-256 of a bearer token's secret
+    CREDENTIAL_KEY,  // a CURVE public key, proven in the handshake
+    CREDENTIAL_NAME, // the CN of a verified client certificate
+    // a login token (protocol/api/login.h); empty: a token of an unknown form
+    CREDENTIAL_LOGIN,
+    // The same on a call or connection for which it was accepted before: it does not expire.
+    CREDENTIAL_KEPT_LOGIN,
+    CREDENTIAL_PASSWORD, // with the name of its account (protocol/wire/password.h)
+    CREDENTIAL_KINDS,
+};
+
+enum undo_step { // engine/service/keys/lock_undo.h
+    UNDO_NONE = 0,
+    UNDO_NOTE, // on a write: it may have to be undone
+    // These two replace the request's operation, which is `ready`, or `cancel` for no response.
+    UNDO_KEEP,
+    UNDO_NOW,
+};
+
+enum scan_flags {
+    SCAN_OMITS_VALUES = 1, // a list has only the sizes of its larger values
+    SCAN_HAS_BEGUN = 2,    // a compaction since the range's first page does not end it
+    SCAN_WANTS_LAST = 4,   // a list that counts may skip all but its last `limit` keys
+    SCAN_RETRIES = 8,      // the front repeats a refused page, so that is no refusal yet
+};
+
+// Of a large range of etcd's API, which takes many requests (engine/service/keys/revision_pins.h).
+struct scan_step {
+    uint64_t id;         // of the range; 0: none
+    uint64_t revision;   // that it needs until its end
+    uint64_t rest_bytes; // of its response, as far as that is unsent and known
+    uint32_t page_bytes; // of a list; 0: LIMIT_LIST_BYTES
+    uint32_t flags;      // enum scan_flags
+};
+
+struct caller {
+    uint32_t kind; // enum credential_kind
+    struct cs_view credential;
+    struct cs_view address; // the remote IP address as text, for the audit log
+    uint32_t undo_step;     // enum undo_step
+    uint32_t source;        // the descriptor of the client's connection; 0: unknown
+    bool is_sequel; // a further step of a call of etcd's API, which may have written
+    bool
+        asks_name; // the value of a local operation is then the name of the verified user
+    uint64_t undo_id; // names the call of etcd's API that the step belongs to
+    struct scan_step scan;
+};
+
+/* Both credentials of a token. Its secret cannot be computed from them. */
+struct token_digests {
+    uint8_t hash[CREDENTIAL_BYTES];
+    uint8_t key[CREDENTIAL_BYTES];
+};
+
+struct grant {
+    struct cs_view prefix; // empty: all keys
+    bool may_write;        // includes reading
+};
+
+struct account;
+
+struct user {    // views are borrowed
+    uint64_t id; // never reused; 0: root, or not stored yet
+    struct cs_view name;
+    struct token_digests digests;
+    bool is_https_only; // digests.key is unused and zero
+    bool is_monitor;    // may read the status, the members and the metrics
+    bool is_admin;      // has every right
+    uint32_t grant_count;
+    struct grant grants[LIMIT_USER_GRANTS];
+    const struct account
+        *account; // engine/kv/auth/accounts.h; it replaces the grants. NULL: a token.
+    // Only in a request to add the user:
+    bool replaces;             // a different user of this name is removed
+    struct cs_view token_text; // over HTTP: the caller's own token; empty: none
+};
+
+bool user_has_same_token(const struct user *left, const struct user *right);
+/* Ignores the order of the grants, and repeated ones. */
+bool user_has_same_rights(const struct user *left, const struct user *right);
+
+/*
+ * One test serves for keys and prefixes: if a prefix begins with a grant, so does each of its keys.
+ * That includes the keys that `add` generates.
+ */
+bool user_is_granted(const struct user *user, struct cs_view key, bool is_write);
+
+#endif

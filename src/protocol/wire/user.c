@@ -1,0 +1,297 @@
+#include "protocol/wire/user.h"
+
+#include "base/level.h"
+#include "base/text.h"
+#include "protocol/wire/reader.h"
+#include "protocol/wire/writer.h"
+
+enum field {
+    FIELD_READ,
+    FIELD_WRITE,
+    FIELD_MONITOR,
+    FIELD_ADMIN,
+    FIELD_HTTPS_ONLY,
+    FIELD_HASH,
+    FIELD_KEY,
+    FIELD_TOKEN,
+    FIELD_REPLACE,
+    FIELDS,
+};
+
+enum { // sets of fields
+    OF_JSON = (1 << FIELDS) - 1 - (1 << FIELD_HASH) - (1 << FIELD_KEY),
+    OF_VALUE = (1 << FIELDS) - 1 - (1 << FIELD_HTTPS_ONLY) - (1 << FIELD_TOKEN),
+};
+
+static const char *const WORDS[FIELDS] = {
+    "read", "write", "monitor", "admin", "https_only", "hash", "key", "token", "replace"};
+
+/* ---- names ---- */
+
+static bool is_alphanumeric(uint8_t byte)
+{
+    return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
+           (byte >= '0' && byte <= '9');
+}
+
+bool user_check_name(struct cs_view name, struct error *out_error)
+{
+    bool is_valid = name.bytes >= 1 && name.bytes <= LIMIT_USER_NAME_BYTES &&
+                    is_alphanumeric(name.data[0]);
+    for (size_t i = 1; is_valid && i < name.bytes; i++) {
+        uint8_t byte = name.data[i];
+        is_valid =
+            is_alphanumeric(byte) || (byte != '\0' && strchr("._@-", byte) != NULL);
+    }
+    if (!is_valid) {
+        return error_set(
+            out_error,
+            "the name of a token has 1 to %d letters, digits or characters of "
+            "\"._@-\", and begins with a letter or a digit",
+            LIMIT_USER_NAME_BYTES);
+    }
+    return !view_is_text(name, USER_ROOT_NAME) ||
+           error_set(out_error,
+                     "the name \"" USER_ROOT_NAME "\" is reserved: that token is "
+                     "derived from the cluster's secret, and changes only with it");
+}
+
+/* ---- packing ---- */
+
+static void put_grants(struct writer_map *map, const struct user *user, enum field field)
+{
+    bool may_write = field == FIELD_WRITE;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < user->grant_count; i++) {
+        count += user->grants[i].may_write == may_write ? 1 : 0;
+    }
+    if (count == 0) {
+        return;
+    }
+    writer_put_key(map, WORDS[field]);
+    writer_put_array(map->out, count);
+    for (uint32_t i = 0; i < user->grant_count; i++) {
+        if (user->grants[i].may_write == may_write) {
+            writer_put_bytes(map->out, user->grants[i].prefix);
+        }
+    }
+}
+
+void user_pack(struct cs_buffer *out, const struct user *user)
+{
+    struct writer_map map = writer_start_map(out);
+    writer_put_key(&map, WORDS[FIELD_HASH]);
+    writer_put_bytes(map.out, view_of(user->digests.hash, CREDENTIAL_BYTES));
+    if (!user->is_https_only) {
+        writer_put_key(&map, WORDS[FIELD_KEY]);
+        writer_put_bytes(map.out, view_of(user->digests.key, CREDENTIAL_BYTES));
+    }
+    put_grants(&map, user, FIELD_READ);
+    put_grants(&map, user, FIELD_WRITE);
+    if (user->is_monitor) {
+        writer_put_true(&map, WORDS[FIELD_MONITOR]);
+    }
+    if (user->is_admin) {
+        writer_put_true(&map, WORDS[FIELD_ADMIN]);
+    }
+    if (user->replaces) {
+        writer_put_true(&map, WORDS[FIELD_REPLACE]);
+    }
+    writer_end_map(&map);
+}
+
+/* ---- unpacking: a function that returns false has set the error ---- */
+
+static bool take_grants(struct reader *reader,
+                        enum field field,
+                        struct user *out,
+                        struct error *out_error)
+{
+    uint32_t count = reader_take_array(reader, 0, UINT32_MAX);
+    if (count > LIMIT_USER_GRANTS - out->grant_count) {
+        return error_set(
+            out_error,
+            "a token can have at most %d prefixes: grant a common prefix instead",
+            LIMIT_USER_GRANTS);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct grant *grant = &out->grants[out->grant_count++];
+        grant->prefix = reader_take_bytes(reader, LIMIT_USER_PREFIX_BYTES);
+        grant->may_write = field == FIELD_WRITE;
+    }
+    return !reader->has_failed ||
+           error_set(out_error,
+                     "\"%s\" must be an array of prefixes, each of at most %d bytes",
+                     WORDS[field], LIMIT_USER_PREFIX_BYTES);
+}
+
+static bool take_flag(struct reader *reader,
+                      enum field field,
+                      bool *out_flag,
+                      struct error *out_error)
+{
+    *out_flag = reader_take_bool(reader);
+    return !reader->has_failed ||
+           error_set(out_error, "\"%s\" must be true or false", WORDS[field]);
+}
+
+static bool take_digest(struct reader *reader,
+                        enum field field,
+                        uint8_t *out_digest,
+                        struct error *out_error)
+{
+    struct cs_view digest = reader_take_bytes(reader, CREDENTIAL_BYTES);
+    if (digest.bytes != CREDENTIAL_BYTES) {
+        return error_set(out_error, "\"%s\" must be %d raw bytes", WORDS[field],
+                         CREDENTIAL_BYTES);
+    }
+    memcpy(out_digest, digest.data, CREDENTIAL_BYTES);
+    return true;
+}
+
+static bool take_token(struct reader *reader, struct user *out, struct error *out_error)
+{
+    out->token_text = reader_take_bytes(reader, SIZE_MAX);
+    return out->token_text.bytes > 0 ||
+           error_set(out_error, "\"token\" must be a string that \"consens token new\" "
+                                "has printed; omit it to get a new token");
+}
+
+static bool take_field(struct reader *reader,
+                       enum field field,
+                       struct user *out,
+                       struct error *out_error)
+{
+    switch (field) {
+    case FIELD_MONITOR:
+        return take_flag(reader, field, &out->is_monitor, out_error);
+    case FIELD_ADMIN:
+        return take_flag(reader, field, &out->is_admin, out_error);
+    case FIELD_HTTPS_ONLY:
+        return take_flag(reader, field, &out->is_https_only, out_error);
+    case FIELD_REPLACE:
+        return take_flag(reader, field, &out->replaces, out_error);
+    case FIELD_TOKEN:
+        return take_token(reader, out, out_error);
+    case FIELD_HASH:
+        return take_digest(reader, field, out->digests.hash, out_error);
+    case FIELD_KEY:
+        return take_digest(reader, field, out->digests.key, out_error);
+    case FIELD_READ:
+    case FIELD_WRITE:
+    case FIELDS:
+        break;
+    }
+    return take_grants(reader, field, out, out_error);
+}
+
+/* Returns FIELDS if the word is not among the `known` ones. */
+static enum field find_field(struct cs_view word, uint32_t known)
+{
+    enum field field = FIELD_READ;
+    while (field < FIELDS &&
+           !((known >> field & 1) != 0 && view_is_text(word, WORDS[field]))) {
+        field++;
+    }
+    return field;
+}
+
+static bool fail_unknown(struct cs_view word, uint32_t known, struct error *out_error)
+{
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(word, shown);
+    (void)error_set(out_error, "a token has no field \"%s\": it takes", shown);
+    for (enum field field = FIELD_READ; field < FIELDS; field++) {
+        if ((known >> field & 1) != 0) {
+            error_add(out_error, "%s %s", field == FIELD_READ ? "" : ",", WORDS[field]);
+        }
+    }
+    return false;
+}
+
+/* Adds the fields that were given to *out_given. */
+static bool take_fields(struct cs_view bytes,
+                        uint32_t known,
+                        uint32_t *out_given,
+                        struct user *out,
+                        struct error *out_error)
+{
+    struct reader reader = reader_over(bytes, false);
+    uint32_t count = reader_take_map(&reader, UINT32_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        struct cs_view word = reader_take_bytes(&reader, SIZE_MAX);
+        enum field field = find_field(word, known);
+        if (field == FIELDS) {
+            return fail_unknown(word, known, out_error);
+        }
+        if ((*out_given >> field & 1) != 0) {
+            return error_set(out_error, "\"%s\" is given twice", WORDS[field]);
+        }
+        *out_given |= 1U << field;
+        if (!take_field(&reader, field, out, out_error)) {
+            return false;
+        }
+    }
+    return reader_end(&reader) ||
+           error_set(
+               out_error,
+               "the rights of a token must be one %s, such as {\"write\":[\"web/\"]}",
+               known == OF_JSON ? "JSON object" : "msgpack map");
+}
+
+bool user_unpack(struct cs_view name,
+                 struct cs_view value,
+                 struct user *out_user,
+                 struct error *out_error)
+{
+    uint32_t given = 0;
+    *out_user = (struct user){.name = name};
+    if (!user_check_name(name, out_error) ||
+        !take_fields(value, OF_VALUE, &given, out_user, out_error)) {
+        return false;
+    }
+    out_user->is_https_only = (given >> FIELD_KEY & 1) == 0;
+    return (given >> FIELD_HASH & 1) != 0 ||
+           error_set(out_error,
+                     "\"hash\" is missing: give the SHA-256 of the token's secret");
+}
+
+uint32_t user_level(struct cs_view value)
+{
+    uint32_t given = 0;
+    struct user user = {0};
+    struct error ignored;
+    (void)take_fields(value, OF_VALUE, &given, &user, &ignored);
+    return (given >> FIELD_REPLACE & 1) != 0 ? LEVEL_REPLACED_USERS : LEVEL_USERS;
+}
+
+/* ---- JSON ---- */
+
+bool user_take_rights(struct cs_view packed, struct user *user, struct error *out_error)
+{
+    uint32_t given = 0;
+    return take_fields(packed, OF_JSON, &given, user, out_error);
+}
+
+static void put_prefixes(struct json *json, const struct user *user, enum field field)
+{
+    json_open_array(json, WORDS[field]);
+    for (uint32_t i = 0; i < user->grant_count; i++) {
+        if (user->grants[i].may_write == (field == FIELD_WRITE)) {
+            json_put_bytes(json, NULL, user->grants[i].prefix);
+        }
+    }
+    json_close_array(json);
+}
+
+void user_put_json(struct json *json, const struct user *user)
+{
+    json_open_object(json, NULL);
+    json_put_string(json, "name", user->name);
+    put_prefixes(json, user, FIELD_READ);
+    put_prefixes(json, user, FIELD_WRITE);
+    json_put_bool(json, WORDS[FIELD_MONITOR], user->is_monitor);
+    json_put_bool(json, WORDS[FIELD_ADMIN], user->is_admin);
+    json_put_bool(json, WORDS[FIELD_HTTPS_ONLY], user->is_https_only);
+    json_close_object(json);
+}

@@ -1,0 +1,52 @@
+/*
+ * user.h - a user (protocol/api/access.h) as the value of token_add, and as JSON.
+ *
+ *   value  a msgpack map; each field occurs at most once, and unknown fields are refused
+ *            hash            32 bytes: the SHA-256 of the token's secret; required
+ *            key             32 bytes: its CURVE public key; without it the token is HTTPS-only
+ *            read, write     arrays of prefixes, bin or str
+ *            monitor, admin  booleans
+ *            replace         boolean; it is never stored
+ *   JSON   the same without hash and key, and with the boolean https_only and the string token. A
+ *          prefix that is not UTF-8 is {"base64": "..."}.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_PROTOCOL_WIRE_USER_H
+#define CONSENS_PROTOCOL_WIRE_USER_H
+
+#include "base/error.h"
+#include "base/json.h"
+#include "protocol/api/access.h"
+
+// A refused token_add has this in its message only if it would succeed without that name's user.
+#define USER_REPLACEABLE "replace it (--from FILE --replace)"
+
+/* False: no user can have this name. */
+bool user_check_name(struct cs_view name, struct error *out_error);
+
+/* Appends the value of token_add. It has neither the name nor the id. */
+void user_pack(struct cs_buffer *out, const struct user *user);
+/* Checks the key and the value of token_add. The user's views point into them; its id is 0. */
+bool user_unpack(struct cs_view name,
+                 struct cs_view value,
+                 struct user *out_user,
+                 struct error *out_error);
+/* The cluster level that a logged token_add with this value implies. Only old logs are below it. */
+uint32_t user_level(struct cs_view value);
+
+/*
+ * Reads the rights of a new user. The caller sets the digests. The prefixes point into `storage`,
+ * which the caller frees, also after a failure.
+ */
+bool user_read_json(struct cs_view name,
+                    struct cs_view text,
+                    struct cs_buffer *storage,
+                    struct user *out_user,
+                    struct error *out_error);
+/* The second step of user_read_json(): `packed` is the JSON as msgpack. */
+bool user_take_rights(struct cs_view packed, struct user *user, struct error *out_error);
+/* Appends an object with the name and the rights, never the digests. */
+void user_put_json(struct json *json, const struct user *user);
+
+#endif
