@@ -171,7 +171,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(MEMBERS, members, 13, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
-#define USER_OPS(X) /* the key is a user's name; engine/kv/auth/users.h */         \
+#define USER_OPS(X) /* the key is a user's name; engine/kv/auth/users.h */               \
     X(TOKEN_ADD, token_add, 20, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                   \
       TAKES_KEY | TAKES_VALUE | TAKES_SESSION | TAKES_SCOPE,                             \
       RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
@@ -182,7 +182,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(WHOAMI, whoami, 23, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,            \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
-#define ETCD_OPS(X) /* for etcd/api; README.md has their arguments and results */      \
+#define ETCD_OPS(X) /* for etcd/api; README.md has their arguments and results */        \
     X(LEASE_GRANT, lease_grant, 24, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER,                 \
       TAKES_AMOUNT | TAKES_LEASE,                                                        \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
@@ -215,7 +215,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(PERMIT, permit, 43, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_AMOUNT,             \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
-#define MEMBER_OPS(X) /* the key is a member's name; see member_changes.c */   \
+#define MEMBER_OPS(X) /* the key is a member's name; see member_changes.c */             \
     X(MEMBER_REMOVE, member_remove, 33, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,            \
       TAKES_KEY,                                                                         \
       RETURNS_DATA, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)         \
