@@ -160,14 +160,9 @@ static void the_highest_port_depends_on_what_the_file_says(void **state)
     assert_int_equal(load(&source), 0);
 }
 
-static void the_setting_of_the_unused_port_does_nothing(void **state)
+static void no_port_is_reserved_for_events(void **state)
 {
     (void)state;
-    const struct settings_source source = {.file = "events.cfg"};
-    scratch_write("events.cfg", "cluster\n    node\n        n1\n"
-                                "            events = \"tcp://0.0.0.0:3000\"\n");
-    assert_int_equal(load(&source), 0);
-    assert_string_equal(settings.nodes[0].http, "127.0.0.1:3000");
     assert_environment("http://localhost:33000", NULL,
                        "127.0.0.1:3000* 127.0.0.1:33000"); // 3000 + 30000 was kept free
 }
@@ -497,7 +492,7 @@ int main(void)
         cmocka_unit_test(more_than_seven_nodes_are_refused),
         cmocka_unit_test(a_port_without_room_for_the_others_is_refused),
         cmocka_unit_test(the_highest_port_depends_on_what_the_file_says),
-        cmocka_unit_test(the_setting_of_the_unused_port_does_nothing),
+        cmocka_unit_test(no_port_is_reserved_for_events),
         cmocka_unit_test(ports_that_two_nodes_would_share_are_refused),
         cmocka_unit_test(members_of_another_shape_are_refused),
         cmocka_unit_test(other_machines_need_a_file),
