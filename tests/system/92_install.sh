@@ -7,6 +7,8 @@
 . "$(dirname "$0")/lib.sh"
 unset PREFIX LIBDIR DESTDIR PKG_CONFIG_PATH LD_LIBRARY_PATH
 to=/usr/local
+mount --bind -o ro "$to" /mnt # the compiler may be there
+PATH=${PATH//$to\/bin/$to/bin:/mnt/bin}
 mount -t tmpfs tmpfs "$to"
 cp -a /etc "$work/etc" && mount --bind "$work/etc" /etc # the loader's cache is there
 variant=$(basename "$(dirname "$(readlink -f "${CONSENS:-build/release/consens}")")")
