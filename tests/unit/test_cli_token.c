@@ -65,7 +65,7 @@ static void add_prints_the_token_whose_digests_it_sent(void **state)
     struct token token;
     (void)state;
     start((const char *[]){"token", "add", "web", "--read=a/", "--write=b/",
-                           "--read=", "--monitor", NULL});
+                           "--read=", "--all", "--monitor", NULL});
     fake_node_open_session(&command.node.fake, 7);
     fake_node_serve(&command.node.fake, CS_UNKNOWN); // it is repeated in its session
     struct fake_call call = fake_node_take(&command.node.fake);

@@ -324,6 +324,17 @@ static bool check_arguments(enum subcommand subcommand,
     return check_add(rights);
 }
 
+/* A node of 0.10.0 would grant any prefix. */
+static bool check_grants(const struct remote *remote, const struct cli_list *prefixes)
+{
+    for (uint32_t i = 0; i < prefixes->count; i++) {
+        if (!remote_check_prefix(remote, prefixes->values[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 int cli_run_token(struct remote *remote)
 {
     const struct cli_arguments all = remote->arguments;
@@ -336,7 +347,9 @@ int cli_run_token(struct remote *remote)
         return cli_reject_subcommand(remote->command, given, NAMES, SUBCOMMANDS);
     }
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
-    if (!check_arguments(subcommand, &rest, &remote->rights)) {
+    if (!check_arguments(subcommand, &rest, &remote->rights) ||
+        !check_grants(remote, &remote->rights.read) ||
+        !check_grants(remote, &remote->rights.write)) {
         return CLI_USAGE;
     }
     bool prints_token = subcommand == NEW || subcommand == ROOT ||

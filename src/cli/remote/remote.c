@@ -208,8 +208,20 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     (void)json_print_line(&json);
 }
 
+bool remote_is_too_old(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_MALFORMED && answer->detail != NULL &&
+           strstr(answer->detail, "op is none of") != NULL;
+}
+
 int remote_check(const struct remote *remote, const struct consens_answer *answer)
 {
+    if (remote_is_too_old(answer)) {
+        log_message("consens %s: this needs a node of release 0.11.0 or later. Upgrade "
+                    "the nodes, or use the program of the cluster's release",
+                    remote->command);
+        return CLI_NOT_APPLIED;
+    }
     int code = remote_exit_code(answer);
     if (code != CLI_OK && remote->is_json) {
         remote_print_json(remote, answer);

@@ -39,17 +39,10 @@ static consens_request_t *request_page(const struct undo_pages *pages,
     return request;
 }
 
-/* A node of 0.10.0 does not know the operation. */
-static bool is_too_old(const struct consens_answer *answer)
-{
-    return answer->code == CONSENS_MALFORMED &&
-           strstr(answer->detail, "op is none of") != NULL;
-}
-
 static bool is_final(const struct consens_answer *answer)
 {
     return answer->code != CONSENS_CHANGES_LOST && !answer->is_retryable &&
-           !is_too_old(answer);
+           !remote_is_too_old(answer);
 }
 
 /* It clears the progress line first, which would garble an error message. */
@@ -58,12 +51,6 @@ static int check_answer(const struct undo_pages *pages,
 {
     if (answer->code != CONSENS_OK) {
         console_clear_progress();
-    }
-    if (is_too_old(answer)) {
-        log_message("consens %s: this needs a node of release 0.11.0 or later. Upgrade "
-                    "one, or use the program of the cluster's release",
-                    pages->remote->command);
-        return CLI_NOT_APPLIED;
     }
     return remote_check(pages->remote, answer);
 }

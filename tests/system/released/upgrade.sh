@@ -63,6 +63,10 @@ start_replica() {
 until_true 60 is_whole && until_true 30 has_levels '6 6 6'
 is "three nodes of $release are at its level" 0 $?
 add_token "$earlier" app --write app/
+refusal() { cli "$consens" root "$@" &>/dev/null; echo $?; }
+is "today's command refuses an empty prefix, although those nodes would not" '2 2 2' \
+    "$(refusal clear '') $(refusal txn <<<'{"then": [["clear", ""]]}') $(refusal token add any --write '')"
+is '... and says that erase needs an upgrade' 4 "$(refusal erase app/x)"
 add_token "$earlier" revoked --admin
 cli "$earlier" root token rm revoked >/dev/null
 succeeds 'the client gets a lease' etcd 0 lease/grant "{\"ID\": 7, \"TTL\": $TTL}"
