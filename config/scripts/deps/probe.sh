@@ -121,7 +121,7 @@ probe_compiler() {
         has_compiler=
         lacks "$compiler" "a C compiler that works: $(first_error)"
     elif found=$(expanded stddef.h __GNUC__ __GNUC_MINOR__ __GNUC_PATCHLEVEL__) &&
-        [ -z "$(expanded stddef.h __clang__ 0 0)" ] && is_older "$found" $oldest_gcc; then
+        [ -z "$(expanded stddef.h __clang__ 0 0)" ] && is_older "$found" "$oldest_gcc"; then
         lacks "$compiler" "gcc $oldest_gcc or later (found $found): CC names another compiler"
     elif ! builds "$BUILD_FLAGS" </dev/null; then
         lacks "$compiler" "a C compiler that takes the build's flags: $(first_error)"
@@ -201,7 +201,7 @@ probe() {
     case $probed in *test*) echo stddef.h:msgpack-c - | builds '' && msgpack_library=msgpack-c || msgpack_library=msgpackc ;; esac
     wanted=$(rows "$probed")
     # clang calls itself gcc 4.
-    printf '#if __GNUC__ < %s && !defined __clang__\n#error too old\n#endif\n' $oldest_gcc >"$scratch/compiler.h"
+    printf '#if __GNUC__ < %s && !defined __clang__\n#error too old\n#endif\n' "$oldest_gcc" >"$scratch/compiler.h"
     if printf '%s\n' "$wanted" | sed -n 's/^library //p' | builds "$BUILD_FLAGS $LTO_FLAGS -include \"\$scratch/compiler.h\""; then
         has_libraries=yes
         [ -z "$may_install" ] || probe_loading

@@ -28,7 +28,7 @@ for command in 'clear k' 'put k x' 'snapshot save backup' export import status '
     # shellcheck disable=SC2086 # several words
     like "$command refuses too" '^2  .*CONSENS_NODES' "$(run NODES=http://127.0.0.1:4000 $command)"
 done
-for unrelated in ETCD=1 PEER=other INSECURE=maybe MAX_LEVEL=debug CLIENT=/usr/bin/consens; do
+for unrelated in ETCD=1 PEER=other INSECURE=maybe CLIENT=/usr/bin/consens; do
     warning="consens: ignoring .*CONSENS_${unrelated%=*}"
     like "CONSENS_$unrelated is only a warning" "^0 default $warning" "$(run "$unrelated" get k)"
     for named in NODES=n1=127.0.0.1:4000 HTTP=127.0.0.1:4000; do

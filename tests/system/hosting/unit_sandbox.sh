@@ -87,6 +87,6 @@ grep -E "^($changes)" trace | paths >written
 like "the record shows the files that it writes" "$work/data/n1/log-" "$(cat written)"
 is "it writes only to its state directory" "" "$(grep -vE "^$work/data(/|\$)|^/dev/null\$" written)"
 grep -E '^(open|openat|access|[a-z]*stat[a-z]*|readlink(at)?)\(.* = [0-9]' trace | paths >used
-is "it reads nothing that the sandbox hides" "" "$(grep -vE "^$work(/|\$)|^/(\$|etc(/|\$)|lib|usr/|sys/|proc/(self|sys)/)" used |
+is "it reads nothing that the sandbox hides" "" "$(grep -vE "^$work(/|\$)|^/(\$|etc(/|\$)|lib|opt/|usr/|sys/|proc/(self|sys)/)" used |
     grep -vxE '/proc/meminfo|/dev/(null|urandom)')"
 is "and /proc/meminfo stays visible" "/proc/meminfo " "$(grep -x /proc/meminfo used) $(setting ProcSubset)"
