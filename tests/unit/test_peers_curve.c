@@ -2,6 +2,7 @@
 /* Two nodes over loopback with secrets: which frames arrive, and how a refusal is explained. */
 #include "base/clock.h"
 #include "net/handshake/zap.h"
+#include "net/peers/keys.h"
 #include "net/peers/peers.h"
 #include "support/peers_send.h"
 #include "unit/support/held_port.h"
@@ -212,6 +213,53 @@ static void a_wrong_secret_is_explained_until_it_is_replaced(void **state)
     assert_false(peers_explain(world->nodes[1].peers, &why));
 }
 
+/* Dials node 0 with this key. True if a frame arrives, false if the handshake is denied. */
+static bool
+is_admitted(struct world *world, const uint8_t *server_key, struct curve_pair own)
+{
+    const uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    const char frame[] = "from a raw socket";
+    void *context = zmq_ctx_new();
+    (void)zmq_ctx_set(context, ZMQ_BLOCKY, 0);
+    void *dealer = zmq_socket(context, ZMQ_DEALER);
+    void *denials = zmq_socket(context, ZMQ_PAIR);
+    assert_int_equal(
+        zmq_socket_monitor(dealer, "inproc://denials", ZMQ_EVENT_HANDSHAKE_FAILED_AUTH),
+        0);
+    assert_int_equal(zmq_connect(denials, "inproc://denials"), 0);
+    (void)zmq_setsockopt(dealer, ZMQ_CURVE_SERVERKEY, server_key, CURVE_KEY_BYTES);
+    (void)zmq_setsockopt(dealer, ZMQ_CURVE_PUBLICKEY, own.public_key, CURVE_KEY_BYTES);
+    (void)zmq_setsockopt(dealer, ZMQ_CURVE_SECRETKEY, own.secret_key, CURVE_KEY_BYTES);
+    assert_int_equal(zmq_connect(dealer, world->list[0]), 0);
+    (void)zmq_send(dealer, frame, sizeof frame, ZMQ_DONTWAIT);
+    char event[8];
+    world->nodes[0].last_bytes = 0;
+    while (world->nodes[0].last_bytes != sizeof frame &&
+           zmq_recv(denials, event, sizeof event, ZMQ_DONTWAIT) < 0) {
+        turn(world, deadline_ms);
+    }
+    (void)zmq_socket_monitor(dealer, NULL, 0);
+    (void)zmq_close(dealer);
+    (void)zmq_close(denials);
+    (void)zmq_ctx_term(context);
+    return world->nodes[0].last_bytes == sizeof frame;
+}
+
+static void the_public_key_of_a_node_admits_nobody(void **state)
+{
+    struct world *world = *state;
+    struct peer_keys keys;
+    start(world, 0, SECURE, OLD NEW);
+    start(world, 1, SECURE, OLD NEW);
+    peer_keys_init(&keys, world->nodes[1].keyring, "n1");
+    peer_keys_set_name(&keys, 0, "n0");
+    const uint8_t *server_key = keys.public_keys[0][0];
+    assert_false(is_admitted(world, server_key, keys.common[1]));
+    assert_true(is_admitted(world, server_key, keys.common[0]));
+    assert_true(
+        is_admitted(world, server_key, keys.own[0])); // as release 0.10.0 may dial
+}
+
 static void a_secure_node_neither_dials_nor_accepts_plain(void **state)
 {
     struct world *world = *state;
@@ -330,6 +378,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_largest_frame_arrives_encrypted),
         TEST(a_wrong_secret_is_explained_until_it_is_replaced),
+        TEST(the_public_key_of_a_node_admits_nobody),
         TEST(a_secure_node_neither_dials_nor_accepts_plain),
         TEST(a_new_name_is_heard_also_across_a_rotation),
         TEST(frames_arrive_at_every_step_of_a_rotation),
