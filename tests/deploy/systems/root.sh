@@ -62,7 +62,7 @@ add_debian_12() { # MIRROR
     copy_gcc
 }
 
-# Neither suite has a compiler for C23. This machine's needs a prefix of its own, such as /opt/gcc.
+# Neither suite has a compiler for C23. This machine's must be installed under a prefix of its own.
 copy_gcc() {
     local prefix
     prefix=$(realpath "$(dirname "$(gcc -print-libgcc-file-name)")/../../../..")
