@@ -64,7 +64,10 @@ test('keys: a long list loads on demand and follows changes with few requests', 
         return await activeLabel(page) === '0499';
     });
     assert.ok((await labels(page)).length < 50);
-    assert.doesNotMatch(await lists.at(-1).text(), /unlisted value/);
+    // The browser may have discarded the response, so the page's request is sent again.
+    const listed = String((await node.must('POST', '/-/txn', { body: lists.at(-1).request().postData() })).bytes);
+    assert.match(listed, /long\/0499/);
+    assert.doesNotMatch(listed, /unlisted value/);
 
     const start = { lists: lists.length, ms: performance.now() };
     await transact(node, [['put', 'long/0000a', ''], ['put', 'long/0497/inner', ''], ['delete', 'long/0498']]);
