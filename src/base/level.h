@@ -25,6 +25,10 @@ enum {
     LEVEL_UNDO = 7,
     // The operation erase, which removes a key's old values from every node's history.
     LEVEL_ERASE = 7,
+    // Access tokens that a restore has suspended, and the operation that confirms them.
+    LEVEL_SUSPENDED_TOKENS = 7,
+    // The entry that raises the revision after copies of directories were adopted (C10).
+    LEVEL_REVISION_JUMP = 7,
 };
 
 // These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.

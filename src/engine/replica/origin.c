@@ -16,11 +16,14 @@ enum {
     // most 10^13 revisions, and 450 in a row stay below 2^53.
     WRAP_BITS = 43,
     REVISIONS_PER_US = 2, // more than any cluster writes
+    US_PER_REVISION = 10, // so the clock has 14 digits until 2056
     SESSION_GAP_BITS = 44,
     RESTORED_BITS = 20,
 };
 
 #define EPOCH_US ((uint64_t)1735689600 * 1000 * 1000) // 2025: an earlier clock is unset
+#define RELEASE_US ((uint64_t)1798761600 * 1000 * 1000) // 2027
+#define SHORT_REVISIONS ((uint64_t)100 * 1000 * 1000 * 1000 * 1000) // Lua prints 14 digits
 
 static uint64_t low_bits(uint64_t value, unsigned count)
 {
@@ -114,6 +117,23 @@ struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost)
 bool origin_is_successor(struct paxos_id id, struct paxos_id lost)
 {
     return id.high != 0 && origin_mark_successor(id, lost).high == id.high;
+}
+
+uint64_t origin_next_revision(uint64_t revision, uint64_t wall_us)
+{
+    uint64_t clock = wall_us > EPOCH_US ? (wall_us - EPOCH_US) / US_PER_REVISION : 0;
+    if (revision < clock) {
+        return clock;
+    }
+    // The state is ahead of the clock, so the clock is added. Below the limit of digits, it is
+    // scaled to the room that is left.
+    uint64_t room = revision < SHORT_REVISIONS ? SHORT_REVISIONS - revision : SHORT_REVISIONS;
+    return revision + clock / (SHORT_REVISIONS / room + 1) + 1;
+}
+
+bool origin_is_clock_set(uint64_t wall_us)
+{
+    return wall_us >= RELEASE_US;
 }
 
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id)

@@ -68,6 +68,15 @@ bool origin_is_successor(struct paxos_id id, struct paxos_id lost);
 /* True for such an id from release 0.6.0 on, and for one in 2^20 other ids. */
 bool origin_is_restored_cluster(struct paxos_id id);
 
+/*
+ * The revision at which a store continues from an older state, whose own is `revision` (C10).
+ * `wall_us` is Unix time. The result is above all that the store has issued if it averaged fewer
+ * than 100,000 revisions a second, and has at most 14 digits unless `revision` has more.
+ */
+uint64_t origin_next_revision(uint64_t revision, uint64_t wall_us);
+/* False for a time before this release was made. Such a clock would repeat revisions. */
+bool origin_is_clock_set(uint64_t wall_us);
+
 /* Moves a restored state to the first revision and session number of its cluster. */
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id);
 
