@@ -92,6 +92,11 @@
  * returns to a given endpoint that has recovered. CONSENS_DISCOVERY=off in the environment, or
  * consens_client_set_discovery(), turns this off.
  *
+ * Endpoints of several clusters
+ *
+ * Before its first request, and before it moves to another cluster, the client compares the clusters
+ * of its endpoints. While two respond, all requests but `status` end with TWO_CLUSTERS.
+ *
  * A new cluster at the same address
  *
  * The client notices when a cluster without the old data responds, and opens new sessions. Writes
@@ -198,6 +203,7 @@ enum consens_code { // the values are stable; later releases may add more
     CONSENS_CANCELLED = 65,   // by consens_future_cancel()
     CONSENS_CLOSED = 66,      // by consens_client_destroy(), or after fork()
     CONSENS_NEW_CLUSTER = 67, // the request names a revision of a replaced cluster
+    CONSENS_TWO_CLUSTERS = 68, // the endpoints lead to more than one cluster
     CONSENS_OTHER = 127,      // a code unknown to this release: see `word`
 };
 

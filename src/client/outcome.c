@@ -63,6 +63,7 @@ const char *consens_code_word(enum consens_code code)
            : code == CONSENS_CANCELLED   ? "cancelled"
            : code == CONSENS_CLOSED      ? "closed"
            : code == CONSENS_NEW_CLUSTER ? "new_cluster"
+           : code == CONSENS_TWO_CLUSTERS ? "two_clusters"
                                          : "unknown_code";
 }
 
