@@ -349,6 +349,10 @@ CONSENS_API consens_request_t *consens_request_head(const void *key, size_t key_
 CONSENS_API consens_request_t *consens_request_delete(const void *key, size_t key_bytes);
 /* Returns the status of the node in use, as JSON in `value`. */
 CONSENS_API consens_request_t *consens_request_status(void);
+/* Confirms the access token of this name, which a restore has suspended; "*" confirms all. Needs
+ * the right admin. CONSENS_UPDATED; CONSENS_OK if it was not suspended; or CONSENS_NOT_FOUND. */
+CONSENS_API consens_request_t *consens_request_token_confirm(const void *name,
+                                                             size_t name_bytes);
 
 /* Renews the key's TTL (a lease keep-alive), or replaces it with the TTL set on this request.
  * Creates no revision and no watch event. `value` is the TTL in ms, in decimal. */

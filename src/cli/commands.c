@@ -418,15 +418,17 @@ static const struct cli_command COMMANDS[] = {
       "       consens token new [--ca FILE]\n"
       "       consens token ls [OPTIONS]\n"
       "       consens token rm NAME [OPTIONS]\n"
+      "       consens token confirm NAME... | --all [OPTIONS]\n"
       "       consens token root [--config FILE] [--secret FILE]\n",
      .notes =
       "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
-      "its watches and waits. These three need the secret of --config, or a token\n"
-      "with --admin. root prints the root token, and needs no running node. new prints\n"
-      "a random token for --from, and needs neither a node nor settings.\n"
+      "its watches and waits. confirm lets tokens in again that a restore has\n"
+      "suspended. These four need the secret of --config, or a token with --admin.\n"
+      "root prints the root token, and needs no running node. new prints a random\n"
+      "token for --from, and needs neither a node nor settings.\n"
       "\n"
       "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
-     .subcommands = "add ls rm root new ",
+     .subcommands = "add ls rm confirm root new ",
      .takes = TAKES_SCOPE,
      .options = cli_token_options,
      .run_client = cli_run_token},

@@ -161,7 +161,7 @@ static void wrong_arguments_are_refused_before_anything_is_sent(void **state)
         const char *words[7];
         const char *message;
     } ROWS[] = {
-        {{"consens", "token"}, "use add, ls, rm, root or new"},
+        {{"consens", "token"}, "use add, ls, rm, confirm, root or new"},
         {{"consens", "token", "add"}, "the name is missing"},
         {{"consens", "token", "add", "root"}, "reserved"},
         {{"consens", "token", "add", "a", "b"}, "it takes one name"},

@@ -249,6 +249,7 @@ static const struct meaning meanings[] = {
      "60 token_add key=61 value=82a468617368c420111111111111111111111111"
      "1111111111111111111111111111111111111111a5777269746591a2612f timeout=5000"},
     {"token_rm", "61 token_rm key=61 value= timeout=5000"},
+    {"token_confirm", "64 token_confirm key=2a value= timeout=5000"},
     {"tokens", "62 tokens key= value= timeout=5000"},
     {"whoami", "63 whoami key= value= timeout=5000"},
     {"members", "39 members key= value= timeout=5000"},

@@ -516,6 +516,82 @@ static void a_restore_keeps_the_users_and_skips_the_later_ids(void **state)
     buffer_fini(&backup);
 }
 
+static struct command confirming(const char *name)
+{
+    return (struct command){
+        .op = {.number = OP_TOKEN_CONFIRM, .key = view_of_text(name)}};
+}
+
+static bool is_suspended(uint64_t id)
+{
+    return kv_user_by_id(kv, id)->is_suspended;
+}
+
+static void a_suspension_is_saved_and_lasts_until_its_confirmation(void **state)
+{
+    (void)state;
+    const struct cs_digest before = kv_digest(kv);
+    kv_suspend_tokens(kv);
+    assert_int_equal(kv_level(kv), LEVEL_SUSPENDED_TOKENS);
+    assert_int_not_equal(kv_digest(kv).low, before.low);
+    assert_int_equal(apply(0, confirming("ann")), CS_UPDATED);
+    assert_int_equal(apply(0, confirming("ann")), CS_OK);
+    assert_int_equal(apply(0, confirming("eve")), CS_NOT_FOUND);
+    assert_false(is_suspended(add("eve")));
+
+    struct cs_buffer records = save();
+    assert_true(load(view_of_buffer(&records)));
+    assert_false(is_suspended(ann));
+    assert_true(is_suspended(bob));
+    assert_int_equal(kv_suspended_user_count(kv), 1);
+    assert_int_equal(apply(0, confirming(USER_ALL_NAMES)), CS_UPDATED);
+    assert_int_equal(apply(0, confirming(USER_ALL_NAMES)), CS_OK);
+    assert_false(is_suspended(bob));
+    assert_int_equal(kv_suspended_user_count(kv), 0);
+    buffer_fini(&records);
+}
+
+static void a_state_without_tokens_keeps_its_level_and_digest(void **state)
+{
+    (void)state;
+    assert_int_equal(apply(0, removing("ann")), CS_DELETED);
+    assert_int_equal(apply(0, removing("bob")), CS_DELETED);
+    const struct cs_digest before = kv_digest(kv);
+    kv_suspend_tokens(kv);
+    assert_int_equal(kv_level(kv), LEVEL_USERS);
+    assert_int_equal(kv_digest(kv).low, before.low);
+}
+
+static void only_the_same_token_and_rights_confirm_by_declaration(void **state)
+{
+    (void)state;
+    struct user other_rights = user_of("ann");
+    struct user other_token = user_of("ann");
+    struct user replacing = user_of("bob");
+    other_rights.is_admin = true;
+    other_token.digests = user_of("eve").digests;
+    replacing.replaces = true;
+    kv_suspend_tokens(kv);
+    assert_int_equal(apply(0, adding(other_rights)), CS_PRECONDITION);
+    assert_int_equal(apply(0, adding(other_token)), CS_PRECONDITION);
+    assert_int_equal(kv_suspended_user_count(kv), 2);
+    assert_int_equal(apply(0, adding(user_of("ann"))), CS_UPDATED);
+    assert_int_equal(apply(0, adding(replacing)), CS_UPDATED);
+    assert_false(is_suspended(ann) || is_suspended(bob)); // with their ids, for their leases
+    assert_int_equal(apply(0, adding(user_of("ann"))), CS_OK);
+}
+
+static void a_removed_token_is_not_confirmed(void **state)
+{
+    (void)state;
+    kv_suspend_tokens(kv);
+    assert_int_equal(apply(0, removing("ann")), CS_DELETED);
+    assert_int_equal(kv_suspended_user_count(kv), 1);
+    assert_int_equal(apply(0, confirming("ann")), CS_NOT_FOUND);
+    assert_int_equal(apply(0, confirming(USER_ALL_NAMES)), CS_UPDATED);
+    assert_int_equal(apply(ann, putting("a")), CS_UNAUTHORIZED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(void)
@@ -540,6 +616,10 @@ int main(void)
         TEST(a_loaded_user_is_unique_and_has_an_assigned_id),
         TEST(a_damaged_user_in_memory_spoils_the_save),
         TEST(a_restore_keeps_the_users_and_skips_the_later_ids),
+        TEST(a_suspension_is_saved_and_lasts_until_its_confirmation),
+        TEST(a_state_without_tokens_keeps_its_level_and_digest),
+        TEST(only_the_same_token_and_rights_confirm_by_declaration),
+        TEST(a_removed_token_is_not_confirmed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,6 +22,7 @@ static void writes_have_the_numbers_that_stand_in_logs(void **state)
     assert_int_equal(OP_COMPACT, 29);
     assert_int_equal(OP_ANNOUNCE, 30);
     assert_int_equal(OP_MEMBER_ENTRY, 37);
+    assert_int_equal(OP_TOKEN_CONFIRM, 47);
 }
 
 static void each_operation_is_found_by_its_word(void **state)
@@ -35,7 +36,7 @@ static void each_operation_is_found_by_its_word(void **state)
             assert_int_equal(op_find(view_of_text(row->word)), number);
         }
     }
-    assert_int_equal(count, 45);
+    assert_int_equal(count, 46);
     assert_int_equal(op_find(view_of("put", 3)), OP_PUT);
     assert_int_equal(op_find(view_of("puts", 4)), 0);
     assert_int_equal(op_find(view_of("pu", 2)), 0);
@@ -45,7 +46,7 @@ static void each_operation_is_found_by_its_word(void **state)
 static void a_number_without_a_row_takes_nothing(void **state)
 {
     (void)state;
-    static const uint32_t numbers[] = {0, OP_NUMBERS - 1, OP_NUMBERS, UINT32_MAX};
+    static const uint32_t numbers[] = {0, OP_NUMBERS, UINT32_MAX};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         assert_false(op_exists(numbers[i]));
         assert_false(op_is_write(numbers[i]));

@@ -542,6 +542,18 @@ print_numbers(uint32_t status, uint32_t statuses, uint32_t cause, uint32_t cause
     }
 }
 
+/* In a state of its own, whose records are few. */
+static void write_suspension(void)
+{
+    kv_destroy(&samples.kv);
+    samples.kv = kv_new();
+    add_user("ops", (struct user){.is_admin = true});
+    kv_suspend_tokens(samples.kv);
+    save();
+    APPLY("token_confirm", CS_UPDATED,
+          .op = {.number = OP_TOKEN_CONFIRM, .key = TEXT(USER_ALL_NAMES)});
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -578,6 +590,7 @@ static int make_samples(void **state)
           .op = {.number = OP_DELETE, .key = TEXT("back"), .flags = OPERATION_NO_CASCADE},
           .generation = GENERATION_ANY);
     print_numbers(LEVEL_6_STATUSES, CS_STATUS_COUNT, LEVEL_6_CAUSES, CAUSES);
+    write_suspension();
     kv_destroy(&samples.kv);
     return 0;
 }

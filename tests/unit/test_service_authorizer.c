@@ -1,4 +1,5 @@
 /* Credentials in the three modes, and credentials that a node does not know yet (U2). */
+#include "engine/replica/internal.h"
 #include "engine/service/reports/node_stats.h"
 #include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
@@ -77,6 +78,55 @@ static void tokens_lists_what_was_added_on_any_node(void **state)
     secure_await(list, CS_OK, "},{\"name\":\"web\",");
     secure_expect(secure_token_add("ops", "web", "{'monitor':true}"), CS_PRECONDITION,
                   "a token with this name exists");
+}
+
+/* Gives all nodes the state of a restore. */
+static void suspend_tokens(void)
+{
+    nodes_run(secure.nodes, 200);
+    for (uint32_t seat = 0; seat < secure.nodes->count; seat++) {
+        kv_suspend_tokens(secure.nodes->node[seat].replica->kv);
+    }
+}
+
+static void a_suspended_user_learns_only_why_it_is_refused(void **state)
+{
+    (void)state;
+    static const uint32_t KINDS[] = {CREDENTIAL_HASH, CREDENTIAL_KEY, CREDENTIAL_NAME};
+    secure_add("ops", "{'admin':true}");
+    suspend_tokens();
+    for (uint32_t mode = 0; mode < 2; mode++) {
+        secure_set_mode(mode == 0 ? SERVICE_MIXED : SERVICE_SECURE, false);
+        for (size_t i = 0; i < sizeof KINDS / sizeof *KINDS; i++) {
+            secure_assert_bare(
+                secure_expect(whoami("web", KINDS[i]), CS_UNAUTHORIZED, USER_SUSPENDED));
+        }
+        secure_expect(secure_request("web", OP_PUT, "web/a"), CS_UNAUTHORIZED,
+                      USER_SUSPENDED);
+    }
+    secure_expect(secure_request("ops", OP_TOKEN_CONFIRM, "ops"), CS_UNAUTHORIZED,
+                  USER_SUSPENDED);
+    secure_expect(whoami("who", CREDENTIAL_HASH), CS_UNAUTHORIZED, "is unknown");
+    secure_expect(secure_request("root", OP_TOKENS, ""), CS_OK, "\"suspended\":true");
+    secure_expect(secure_request("root", OP_STATUS, ""), CS_OK,
+                  "has suspended 2 access tokens");
+
+    const struct caller ops = secure_caller("ops", CREDENTIAL_KEY);
+    struct service *service = service_of(secure.leader);
+    assert_int_equal(service_identify(service, &ops, NULL), SERVICE_KNOWN);
+    secure_set_mode(SERVICE_OPEN, false); // here, a connection has all rights
+    assert_int_equal(service_identify(service, &ops, NULL), SERVICE_UNKNOWN);
+}
+
+static void a_confirmed_token_works_at_once_on_a_node_that_lags(void **state)
+{
+    (void)state;
+    suspend_tokens();
+    secure_cut_follower(true);
+    secure_expect(secure_request("root", OP_TOKEN_CONFIRM, "web"), CS_UPDATED, "");
+    uint64_t ticket = secure_send(secure.follower, whoami("web", CREDENTIAL_HASH));
+    secure_cut_follower(false);
+    secure_await(ticket, CS_OK, "\"name\":\"web\"");
 }
 
 static void an_open_cluster_ignores_credentials_and_has_no_tokens(void **state)
@@ -286,6 +336,8 @@ int main(void)
         SECURE_TEST(a_credential_counts_only_as_its_own_kind_and_length),
         SECURE_TEST(strangers_learn_nothing_from_a_refusal),
         SECURE_TEST(tokens_lists_what_was_added_on_any_node),
+        SECURE_TEST(a_suspended_user_learns_only_why_it_is_refused),
+        SECURE_TEST(a_confirmed_token_works_at_once_on_a_node_that_lags),
         SECURE_TEST(an_open_cluster_ignores_credentials_and_has_no_tokens),
         SECURE_TEST(a_mixed_cluster_checks_only_those_who_present_a_credential),
         SECURE_TEST(open_requests_without_a_credential_are_counted),

@@ -35,6 +35,7 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_SNAPSHOT] = ADMIN,
     [OP_TOKEN_ADD] = ADMIN,
     [OP_TOKEN_RM] = ADMIN,
+    [OP_TOKEN_CONFIRM] = ADMIN,
     [OP_TOKENS] = ADMIN,
     [OP_COMPACT] = ADMIN,
     [OP_ERASE] = ADMIN,

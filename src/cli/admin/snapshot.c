@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "cli/admin/offline.h"
+#include "cli/admin/restored_users.h"
 #include "cli/admin/snapshot_etcd_info.h"
 #include "cli/admin/snapshot_save.h"
 #include "cli/admin/snapshot_series.h"
@@ -74,8 +75,7 @@ static uint64_t count_users(struct snapshot_reader *reader)
             if (record.type == KV_RECORD_TXNS) {
                 return count;
             }
-            if (record.type == KV_RECORD_LATER &&
-                kv_record_kind(record.fields) == KV_LATER_USER) {
+            if (record.type == KV_RECORD_LATER && kv_record_is_user(record.fields)) {
                 count++;
             }
         }
@@ -283,6 +283,7 @@ static int restore_file(const struct given *given, const char *path)
     progress_bar_clear(&progress);
     if (code == 0) {
         print_restored(&settings, &seed);
+        restored_users_print(backup.kv, stdout);
     }
     if (backup.survey != NULL && code == 0) {
         etcd_info_print_omissions(backup.survey, stdout);

@@ -1,5 +1,5 @@
 /*
- * token.c - `consens token add|ls|rm|root|new` and `consens whoami`.
+ * token.c - `consens token add|ls|rm|confirm|root|new` and `consens whoami`.
  *
  * The command generates a new token's secret itself, or reads it from a file, and sends only
  * its digests.
@@ -69,6 +69,9 @@ static bool put_user(const json_t *user, struct table *table)
     const json_t *name = json_object_get(user, "name");
     struct cs_buffer rights = {0};
     size_t start = out->bytes;
+    if (json_is_true(json_object_get(user, "suspended"))) {
+        text_append(&rights, "suspended");
+    }
     bool is_valid = json_is_object(user) && in_json_is_text(name) &&
                     put_grants(user, "read", &rights) &&
                     put_grants(user, "write", &rights) &&
@@ -256,11 +259,37 @@ static int print_root(const struct remote *remote)
     return console_flush(CLI_OK);
 }
 
+/* ---- suspended tokens -------------------------------------------------------------- */
+
+static int confirm_one(const struct remote *remote, const char *name)
+{
+    return remote_run(remote, remote_request(OP_TOKEN_CONFIRM, name), remote_print_word,
+                      remote_print_json);
+}
+
+/* A mistyped name does not keep the others suspended. */
+static int confirm(struct remote *remote, const struct cli_arguments *names)
+{
+    if (remote->flags[OPTION_ALL]) {
+        return confirm_one(remote, USER_ALL_NAMES);
+    }
+    int code = CLI_OK;
+    for (int i = 0; i < names->count && (code == CLI_OK || code == CLI_NOT_FOUND); i++) {
+        remote->arguments = (struct cli_arguments){1, names->values + i};
+        int outcome = confirm_one(remote, names->values[i]);
+        if (outcome == CLI_NOT_FOUND) {
+            log_message("consens token confirm: no token has the name %s", names->values[i]);
+        }
+        code = outcome != CLI_OK ? outcome : code;
+    }
+    return code;
+}
+
 /* ---- the commands ------------------------------------------------------------------ */
 
-enum subcommand { ADD, LS, RM, ROOT, NEW, SUBCOMMANDS };
+enum subcommand { ADD, LS, RM, CONFIRM, ROOT, NEW, SUBCOMMANDS };
 
-static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "root", "new"};
+static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "confirm", "root", "new"};
 
 static bool has_rights(const struct token_rights *rights)
 {
@@ -286,13 +315,25 @@ static bool check_add(const struct token_rights *rights)
     return true;
 }
 
+static bool check_names(const char *command, const struct cli_arguments *names)
+{
+    struct error error = {0};
+    for (int i = 0; i < names->count; i++) {
+        if (!user_check_name(view_of_text(names->values[i]), &error)) {
+            log_message("consens %s: %s", command, error.text);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* `arguments` are those after the subcommand. */
 static bool check_arguments(enum subcommand subcommand,
                             const struct cli_arguments *arguments,
-                            const struct token_rights *rights)
+                            const struct remote *remote)
 {
+    const struct token_rights *rights = &remote->rights;
     char command[32];
-    struct error error = {0};
     (void)snprintf(command, sizeof command, "token %s", NAMES[subcommand]);
     if (subcommand != ADD && has_rights(rights)) {
         log_message("consens %s: only \"token add\" takes rights", command);
@@ -311,17 +352,19 @@ static bool check_arguments(enum subcommand subcommand,
             return false;
         }
     }
+    if (subcommand == CONFIRM) {
+        if ((arguments->count > 0) == remote->flags[OPTION_ALL]) {
+            log_message("consens token confirm: give either the names of tokens, which "
+                        "\"consens token ls\" lists, or --all");
+            return false;
+        }
+        return check_names(command, arguments);
+    }
     if (subcommand != ADD && subcommand != RM) {
         return cli_allow_arguments(command, arguments, 0, "it takes only options");
     }
-    if (!cli_require_argument(command, arguments, "name")) {
-        return false;
-    }
-    if (!user_check_name(view_of_text(arguments->values[0]), &error)) {
-        log_message("consens %s: %s", command, error.text);
-        return false;
-    }
-    return check_add(rights);
+    return cli_require_argument(command, arguments, "name") &&
+           check_names(command, arguments) && check_add(rights);
 }
 
 /* A node of 0.10.0 would grant any prefix. */
@@ -347,7 +390,7 @@ int cli_run_token(struct remote *remote)
         return cli_reject_subcommand(remote->command, given, NAMES, SUBCOMMANDS);
     }
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
-    if (!check_arguments(subcommand, &rest, &remote->rights) ||
+    if (!check_arguments(subcommand, &rest, remote) ||
         !check_grants(remote, &remote->rights.read) ||
         !check_grants(remote, &remote->rights.write)) {
         return CLI_USAGE;
@@ -371,6 +414,9 @@ int cli_run_token(struct remote *remote)
     if (subcommand == LS) {
         return remote_run(remote, remote_request(OP_TOKENS, NULL), print_users,
                           print_json);
+    }
+    if (subcommand == CONFIRM) {
+        return confirm(remote, &rest);
     }
     const char *name = rest.values[0];
     if (remote->rights.from != NULL) {

@@ -104,6 +104,14 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
     urls_fini(&kv->urls);
 }
 
+void kv_suspend_tokens(struct kv *kv)
+{
+    if (kv->users.count > 0) {
+        kv_raise_level(kv, LEVEL_SUSPENDED_TOKENS);
+        users_suspend(&kv->users);
+    }
+}
+
 /* ---- writes --------------------------------------------------------------------------- */
 
 static bool holds(const struct command *command, const struct item *item)
@@ -237,6 +245,9 @@ static void apply(struct kv *kv,
         add_user(kv, &command->op, out_response);
     } else if (command->op.number == OP_TOKEN_RM) {
         out_response->result.status = remove_user(kv, command->op.key);
+    } else if (command->op.number == OP_TOKEN_CONFIRM) {
+        kv_raise_level(kv, LEVEL_SUSPENDED_TOKENS);
+        out_response->result.status = users_confirm(&kv->users, command->op.key);
     } else if (command->op.number == OP_ERASE) {
         kv_raise_level(kv, LEVEL_ERASE);
         state_erase(kv, command->op.key);
@@ -457,6 +468,11 @@ const struct user *kv_user_after(const struct kv *kv, struct cs_view name)
 uint64_t kv_user_count(const struct kv *kv)
 {
     return kv->users.count;
+}
+
+uint64_t kv_suspended_user_count(const struct kv *kv)
+{
+    return kv->users.suspended_count;
 }
 
 uint64_t kv_user_removals(const struct kv *kv)

@@ -77,6 +77,12 @@ const struct history *kv_history(const struct kv *kv);
  * revisions and session ids. The old cluster may have used these numbers for other writes.
  */
 void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap);
+/*
+ * For a state that is restored from a backup, before it is saved: suspends all access tokens, which
+ * may have been revoked since (U16). A state with tokens gets LEVEL_SUSPENDED_TOKENS; one without
+ * stays as it is.
+ */
+void kv_suspend_tokens(struct kv *kv);
 
 /*
  * Applies a command at the log time of its entry. The response's views are valid until the next
@@ -205,6 +211,7 @@ const struct user *kv_user_by_id(const struct kv *kv, uint64_t id);
 /* The next user in the order of names. The empty name yields the first. */
 const struct user *kv_user_after(const struct kv *kv, struct cs_view name);
 uint64_t kv_user_count(const struct kv *kv);
+uint64_t kv_suspended_user_count(const struct kv *kv);
 /* The number of users that were ever removed. */
 uint64_t kv_user_removals(const struct kv *kv);
 

@@ -55,6 +55,9 @@ static const char *explain_denial(const struct authorizer *authorizer,
     if (kind == DENIAL_UNDECIDED) {
         return UNDECIDED;
     }
+    if (callers_is_suspended(authorizer->callers, caller)) {
+        return USER_SUSPENDED;
+    }
     if (caller->kind == CREDENTIAL_NAME && kind != DENIAL_MISSING) {
         return has_tokens ? UNKNOWN_NAME : UNKNOWN_ACCOUNT;
     }

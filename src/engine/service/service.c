@@ -372,6 +372,9 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
         bool is_limited = !user->is_admin && service->settings.security == SERVICE_OPEN;
         return is_limited ? SERVICE_UNKNOWN : SERVICE_KNOWN;
     }
+    if (callers_is_suspended(&service->callers, caller)) {
+        return SERVICE_KNOWN; // a refused handshake could not say why (U16)
+    }
     if (barrier == NULL) {
         return SERVICE_UNKNOWN;
     }

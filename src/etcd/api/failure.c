@@ -108,6 +108,9 @@ struct failure failure_of(const struct response *response,
                           struct error *storage)
 {
     enum cs_status status = response->result.status;
+    if (view_is_text(response->detail, USER_SUSPENDED)) { // no new login would help
+        return (struct failure){ETCD_UNAUTHENTICATED, "consens: " USER_SUSPENDED};
+    }
     struct failure known = status == CS_CHANGE_REFUSED
                                ? failure_of_verdict(auth_verdict_of(response->detail))
                                : find_known(status, credential);

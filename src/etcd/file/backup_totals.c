@@ -156,7 +156,7 @@ static bool check_record(void *context, const struct backup_reader_record *recor
     }
     totals->row_count_max += 2;
     totals->has_tokens |= record->parsed.type == KV_RECORD_LATER &&
-                          kv_record_kind(record->parsed.fields) == KV_LATER_USER;
+                          kv_record_is_user(record->parsed.fields);
     if (backup_totals_is_lease(&record->parsed)) {
         if (!kv_record_take_lease(record->parsed.fields, &lease)) {
             return backup_reader_refuse(totals->backup);

@@ -45,7 +45,7 @@ bool ui_serve_asset(struct exchange *exchange);
 // Enough for the longest prefixes, with every byte as a JSON escape.
 enum { TOKENS_BODY_BYTES_MAX = 8 * LIMIT_USER_GRANTS * LIMIT_USER_PREFIX_BYTES };
 bool tokens_serve_add(struct exchange *exchange);
-bool tokens_serve_remove(struct exchange *exchange);
+bool tokens_serve_change(struct exchange *exchange);
 
 /* Replies with the first part of the snapshot. */
 bool backup_serve(struct exchange *exchange);

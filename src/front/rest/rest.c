@@ -146,7 +146,7 @@ static bool dispatch(struct exchange *exchange)
         return backup_serve(exchange);
     case ROUTE_TOKEN:
         return operation == OP_TOKEN_ADD ? tokens_serve_add(exchange)
-                                         : tokens_serve_remove(exchange);
+                                         : tokens_serve_change(exchange);
     case ROUTE_ASSET:
         return ui_serve_asset(exchange);
     case ROUTE_REDIRECT:

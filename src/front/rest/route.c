@@ -198,9 +198,17 @@ static bool find_verb(struct cs_view path, struct route *route, struct refusal *
 
 static bool find_token(struct cs_view path, struct route *route, struct refusal *refusal)
 {
+    struct cs_view name = after(path, TOKENS_PREFIX);
+    const uint8_t *slash = memchr(name.data, '/', name.bytes);
+    size_t name_bytes = slash != NULL ? (size_t)(slash - name.data) : name.bytes;
     route->kind = ROUTE_TOKEN;
     route->allow = TOKEN_METHODS;
-    return decode_key(after(path, TOKENS_PREFIX), route, refusal);
+    if (view_is_text(view_of(name.data + name_bytes, name.bytes - name_bytes), "/confirm")) {
+        route->operation = OP_TOKEN_CONFIRM;
+        route->allow = POST_METHODS;
+        name.bytes = name_bytes;
+    }
+    return decode_key(name, route, refusal);
 }
 
 static bool find_member(struct cs_view path, struct route *route, struct refusal *refusal)
@@ -404,7 +412,7 @@ bool route_find(struct cs_view method,
     if (out_route->kind == ROUTE_KEY || out_route->kind == ROUTE_PREFIX) {
         return choose_operation(method, query, out_route, refusal);
     }
-    if (out_route->kind == ROUTE_TOKEN) {
+    if (out_route->kind == ROUTE_TOKEN && out_route->operation != OP_TOKEN_CONFIRM) {
         return choose_token_operation(method, out_route, refusal);
     }
     if (out_route->kind == ROUTE_JSON) {

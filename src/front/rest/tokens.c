@@ -1,7 +1,7 @@
 /*
- * tokens.c - PUT, POST and DELETE /-/tokens/NAME. The worker generates the secret and sends only
- * its digests to the engine, so the reply is the only copy of a token, unless the caller brings
- * its own.
+ * tokens.c - PUT, POST and DELETE /-/tokens/NAME, and POST /-/tokens/NAME/confirm. The worker
+ * generates the secret and sends only its digests to the engine, so the reply is the only copy of a
+ * token, unless the caller brings its own.
  */
 #include "base/json.h"
 #include "base/text.h"
@@ -27,7 +27,7 @@ static bool check_name(struct exchange *exchange, struct cs_view name)
                       "the path must end in the name of a token, not in the token: GET "
                       "/-/whoami with a token tells its name");
     }
-    return user_check_name(name, &error) || refuse_malformed(exchange, &error);
+    return user_check_key(exchange->route.operation, name, &error) || refuse_malformed(exchange, &error);
 }
 
 // A node without a secret has no server key; its service refuses the request, and says why.
@@ -150,7 +150,8 @@ bool tokens_serve_add(struct exchange *exchange)
     return true;
 }
 
-bool tokens_serve_remove(struct exchange *exchange)
+/* Removes or confirms a token. */
+bool tokens_serve_change(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     if (!check_name(exchange, request.command.op.key)) {

@@ -139,6 +139,7 @@ int restore_directory(const struct settings *settings,
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
+    kv_suspend_tokens(backup->kv);
     restore_prepare(backup->kv, &backup->head, order->word, jump);
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,

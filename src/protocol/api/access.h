@@ -12,6 +12,12 @@
 #include "base/limits.h"
 
 #define USER_ROOT_NAME "root"
+#define USER_ALL_NAMES "*" // for token_confirm
+
+// The message of a 401. Only a caller that has proved the user's credential gets it.
+#define USER_SUSPENDED                                                                   \
+    "the token's user is suspended, because the cluster was restored from a backup. An " \
+    "administrator lets it in again with consens token confirm"
 
 enum { CREDENTIAL_BYTES = 32 }; // of a SHA-256 hash, and of a CURVE key
 
@@ -85,6 +91,7 @@ struct user {    // views are borrowed
     bool is_https_only; // digests.key is unused and zero
     bool is_monitor;    // may read the status, the members and the metrics
     bool is_admin;      // has every right
+    bool is_suspended;  // by a restore: its credentials are refused (U16)
     uint32_t grant_count;
     struct grant grants[LIMIT_USER_GRANTS];
     const struct account

@@ -178,6 +178,9 @@ enum op_target { // of an HTTP request
     X(TOKEN_RM, token_rm, 21, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                     \
       TAKES_KEY | TAKES_SESSION,                                                         \
       RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)       \
+    X(TOKEN_CONFIRM, token_confirm, 47, LEVEL_SUSPENDED_TOKENS, OP_IS_WRITE,             \
+      NEEDS_TOKENS, TAKES_KEY | TAKES_SESSION,                                           \
+      RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)       \
     X(TOKENS, tokens, 22, LEVEL_BASE, OP_IS_READ, NEEDS_TOKENS, TAKES_NOTHING,           \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(WHOAMI, whoami, 23, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,            \
@@ -308,10 +311,10 @@ static inline bool op_is_write(uint32_t number)
     return op_exists(number) && op_row_of(number)->kind == OP_IS_WRITE;
 }
 
-/* True for token_add and token_rm. */
+/* True for token_add, token_rm and token_confirm. */
 static inline bool op_changes_users(uint32_t number)
 {
-    return number == OP_TOKEN_ADD || number == OP_TOKEN_RM;
+    return number == OP_TOKEN_ADD || number == OP_TOKEN_RM || number == OP_TOKEN_CONFIRM;
 }
 
 /* True for MEMBER_OPS. */

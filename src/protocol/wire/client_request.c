@@ -138,7 +138,7 @@ static bool check_user(const struct operation *operation, char *out_reason)
     struct error error;
     bool is_valid = operation->number == OP_TOKEN_ADD
                         ? user_unpack(operation->key, operation->value, &user, &error)
-                        : user_check_name(operation->key, &error);
+                        : user_check_key(operation->number, operation->key, &error);
     if (!is_valid) {
         error.text[CLIENT_REASON_BYTES - 1] = '\0';
         memcpy(out_reason, error.text, strlen(error.text) + 1);

@@ -19,7 +19,7 @@
 
 enum {
     CLIENT_BATCH_REQUESTS_MAX = 1024, // bounds the work that one message asks for
-    CLIENT_REASON_BYTES = 384,
+    CLIENT_REASON_BYTES = 448,
 };
 
 /* Appends one request, with its ticket as the id. */

@@ -15,7 +15,7 @@
  *   level    an integer from 2 on                             the payload that raises the level
  *
  * The plain form is the shortest, so it is used whenever it can express the write.
- * token_add, token_rm and erase have it, too: they cannot be steps of a transaction.
+ * The writes of USER_OPS and erase have it, too: they cannot be steps of a transaction.
  *
  * The head of a batch has a fixed width, as it is written after the elements. A batch is valid
  * iff its head has that form, count <= LIMIT_BATCH_COMMANDS, each element is valid for a strict

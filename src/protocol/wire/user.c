@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/text.h"
+#include "protocol/api/ops.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 
@@ -54,6 +55,12 @@ bool user_check_name(struct cs_view name, struct error *out_error)
            error_set(out_error,
                      "the name \"" USER_ROOT_NAME "\" is reserved: that token is "
                      "derived from the cluster's secret, and changes only with it");
+}
+
+bool user_check_key(uint32_t operation, struct cs_view key, struct error *out_error)
+{
+    return (operation == OP_TOKEN_CONFIRM && view_is_text(key, USER_ALL_NAMES)) ||
+           user_check_name(key, out_error);
 }
 
 /* ---- packing ---- */
@@ -293,5 +300,8 @@ void user_put_json(struct json *json, const struct user *user)
     json_put_bool(json, WORDS[FIELD_MONITOR], user->is_monitor);
     json_put_bool(json, WORDS[FIELD_ADMIN], user->is_admin);
     json_put_bool(json, WORDS[FIELD_HTTPS_ONLY], user->is_https_only);
+    if (user->is_suspended) {
+        json_put_bool(json, "suspended", true);
+    }
     json_close_object(json);
 }

@@ -24,6 +24,8 @@
 
 /* False: no user can have this name. */
 bool user_check_name(struct cs_view name, struct error *out_error);
+/* The same for the key of this operation of USER_OPS: token_confirm also takes USER_ALL_NAMES. */
+bool user_check_key(uint32_t operation, struct cs_view key, struct error *out_error);
 
 /* Appends the value of token_add. It has neither the name nor the id. */
 void user_pack(struct cs_buffer *out, const struct user *user);
@@ -46,7 +48,7 @@ bool user_read_json(struct cs_view name,
                     struct error *out_error);
 /* The second step of user_read_json(): `packed` is the JSON as msgpack. */
 bool user_take_rights(struct cs_view packed, struct user *user, struct error *out_error);
-/* Appends an object with the name and the rights, never the digests. */
+/* Appends an object with the name, the rights and any suspension, never the digests. */
 void user_put_json(struct json *json, const struct user *user);
 
 #endif

@@ -145,6 +145,7 @@ FORBIDDEN = {
     "leader": (("POST", "/-/leader?to=n1", None), ["leader", "n1"]),
     "tokens": page("tokens"),
     "token_rm": (("DELETE", "/-/tokens/other", None), ["token_rm", "other"]),
+    "token_confirm": (("POST", "/-/tokens/other/confirm", None), ["token_confirm", "other"]),
     "status": page("status"),
     "members": page("members"),
     "metrics": page("metrics"),

@@ -64,7 +64,7 @@ const struct user *users_find_id(const struct users *users, uint64_t id)
     return users_find(users, USERS_BY_ID, view_of(&id, sizeof id));
 }
 
-static const struct stored *find_after(const struct users *users, struct cs_view name)
+static struct stored *find_after(const struct users *users, struct cs_view name)
 {
     struct user_link *link = user_tree_find_from(&users->trees[USERS_BY_NAME], name);
     if (link != NULL && view_compare(link->key, name) == 0) {
@@ -98,6 +98,7 @@ static bool unpack(struct stored *stored)
         return false;
     }
     user->id = words[WORD_ID];
+    user->is_suspended = words[WORD_KIND] == KV_LATER_SUSPENDED;
     stored->in[USERS_BY_NAME].key = name;
     stored->in[USERS_BY_ID].key = view_of(&user->id, sizeof user->id);
     stored->in[USERS_BY_HASH].key = view_of(user->digests.hash, CREDENTIAL_BYTES);
@@ -148,8 +149,8 @@ uint64_t users_count_text_bytes(const struct user *user)
 
 struct cs_digest users_digest_record(struct cs_view fields)
 {
-    bool is_user = kv_record_kind(fields) == KV_LATER_USER;
-    return is_user ? digest_128(fields.data, fields.bytes, 0) : (struct cs_digest){0};
+    return kv_record_is_user(fields) ? digest_128(fields.data, fields.bytes, 0)
+                                     : (struct cs_digest){0};
 }
 
 /* ---- the table ----------------------------------------------------------------------- */
@@ -182,6 +183,7 @@ static void insert(struct users *users, struct stored *stored)
         CHECK(duplicate == NULL);
     }
     users->count++;
+    users->suspended_count += stored->user.is_suspended;
     users->bytes += HEAD_BYTES + stored->bytes;
     users->text_bytes += users_count_text_bytes(&stored->user);
     digest_add(&users->sum, users_digest_record(view_of(stored->fields, stored->bytes)));
@@ -195,6 +197,7 @@ static void detach(struct users *users, struct stored *stored)
         }
     }
     users->count--;
+    users->suspended_count -= stored->user.is_suspended;
     users->bytes -= HEAD_BYTES + stored->bytes;
     users->text_bytes -= users_count_text_bytes(&stored->user);
     digest_subtract(&users->sum,
@@ -212,6 +215,45 @@ void users_fini(struct users *users)
     while (users->count > 0) {
         remove_stored(users, RB_ROOT(&users->trees[USERS_BY_NAME])->stored);
     }
+}
+
+/* `kind` is KV_LATER_USER or KV_LATER_SUSPENDED. CS_UPDATED, or CS_OK if the user has that kind. */
+static enum cs_status set_kind(struct users *users, struct stored *stored, uint64_t kind)
+{
+    if (kv_record_kind(view_of(stored->fields, stored->bytes)) == kind) {
+        return CS_OK;
+    }
+    detach(users, stored);
+    store_u64(stored->fields, kind);
+    stored->user.is_suspended = kind == KV_LATER_SUSPENDED;
+    insert(users, stored);
+    return CS_UPDATED;
+}
+
+static void set_all_kinds(struct users *users, uint64_t kind)
+{
+    for (struct stored *stored = find_after(users, view_of(NULL, 0)); stored != NULL;
+         stored = find_after(users, stored->user.name)) {
+        (void)set_kind(users, stored, kind);
+    }
+}
+
+void users_suspend(struct users *users)
+{
+    set_all_kinds(users, KV_LATER_SUSPENDED);
+}
+
+enum cs_status users_confirm(struct users *users, struct cs_view name)
+{
+    if (!view_is_text(name, USER_ALL_NAMES)) {
+        struct stored *stored = find(users, USERS_BY_NAME, name);
+        return stored == NULL ? CS_NOT_FOUND : set_kind(users, stored, KV_LATER_USER);
+    }
+    if (users->suspended_count == 0) {
+        return CS_OK;
+    }
+    set_all_kinds(users, KV_LATER_USER);
+    return CS_UPDATED;
 }
 
 uint64_t users_next_id(const struct users *users, uint64_t revision)
@@ -238,14 +280,17 @@ static enum cs_status add(struct users *users, const struct user *user, uint64_t
 
 enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision)
 {
-    struct stored *former =
-        user->replaces ? find(users, USERS_BY_NAME, user->name) : NULL;
+    struct stored *former = find(users, USERS_BY_NAME, user->name);
     if (former == NULL) {
         return add(users, user, revision);
     }
-    if (user_has_same_token(&former->user, user) &&
+    if ((user->replaces || former->user.is_suspended) &&
+        user_has_same_token(&former->user, user) &&
         user_has_same_rights(&former->user, user)) {
-        return CS_OK;
+        return set_kind(users, former, KV_LATER_USER);
+    }
+    if (!user->replaces) {
+        return add(users, user, revision);
     }
     detach(users, former);
     enum cs_status status = add(users, user, revision);

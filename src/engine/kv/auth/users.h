@@ -1,8 +1,8 @@
 /*
  * users.h - the users of a secure cluster: their names, rights and the digests of their tokens.
  *
- * A user is added and removed, but never changed, and its id is never assigned again (U6). So a
- * command that was authorized for an id stays authorized for as long as that id exists (U4).
+ * A user's rights never change, and its id is never assigned again (U6). Only a restore suspends
+ * it (U16). So a command that was authorized for an id stays so for as long as that id exists (U4).
  * Users are not keys: they have no revision, and watchers do not see them.
  *
  * Thread: engine only.
@@ -32,6 +32,7 @@ RB_HEAD(user_tree, user_link);
 struct users { // all zero: empty
     struct user_tree trees[USERS_INDEXES];
     uint64_t count;
+    uint64_t suspended_count;
     uint64_t last_id;     // the highest id ever assigned
     uint64_t removals;    // ever
     uint64_t bytes;       // of memory, as accounted
@@ -51,11 +52,19 @@ const struct user *users_find_after(const struct users *users, struct cs_view na
 uint64_t users_next_id(const struct users *users, uint64_t revision);
 /*
  * Applies a token_add in a state with this revision. CS_CREATED; CS_OK: an equal user exists;
- * CS_UPDATED: a different one was removed for it; otherwise the status of a cause.
+ * CS_UPDATED: a different one was removed for it, or an equal one was confirmed; otherwise the
+ * status of a cause.
  */
 enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision);
 /* Returns the id of the removed user; 0: there was none. */
 uint64_t users_remove(struct users *users, struct cs_view name);
+/* Suspends all users. */
+void users_suspend(struct users *users);
+/*
+ * Applies a token_confirm for a name or USER_ALL_NAMES. CS_UPDATED; CS_OK: no such user was
+ * suspended; CS_NOT_FOUND.
+ */
+enum cs_status users_confirm(struct users *users, struct cs_view name);
 /* The cause behind a status of users_add(). A session stores only the status. */
 enum kv_reason users_cause_of(enum cs_status status);
 /* The bytes of a user that count towards LIMIT_USERS_TEXT_BYTES. */
@@ -72,7 +81,7 @@ struct cs_digest users_digest(const struct users *users);
 void users_save(const struct users *users, struct cs_buffer *out);
 /* The digest of the user in a record of type KV_RECORD_LATER; 0 if it has none. */
 struct cs_digest users_digest_record(struct cs_view fields);
-/* These take the fields of USERS and of USER. False: the record is damaged. */
+/* These take the fields of USERS, and of USER or SUSPENDED. False: the record is damaged. */
 bool users_load_counters(struct users *users, struct cs_view fields);
 bool users_load(struct users *users, struct cs_view fields);
 

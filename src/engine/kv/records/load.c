@@ -116,6 +116,8 @@ static bool load_later(struct kv_load *load, const struct state_record *record)
         return kv->level >= LEVEL_USERS && users_load_counters(&kv->users, fields);
     case KV_LATER_USER:
         return users_load(&kv->users, fields);
+    case KV_LATER_SUSPENDED:
+        return kv->level >= LEVEL_SUSPENDED_TOKENS && users_load(&kv->users, fields);
     case KV_LATER_AUTH:
     case KV_LATER_ROLE:
     case KV_LATER_ACCOUNT:

@@ -49,6 +49,12 @@ size_t kv_record_take_words(struct cs_view fields, uint64_t *out_words, size_t c
     return count;
 }
 
+bool kv_record_is_user(struct cs_view fields)
+{
+    uint64_t kind = kv_record_kind(fields);
+    return kind == KV_LATER_USER || kind == KV_LATER_SUSPENDED;
+}
+
 uint64_t kv_record_kind(struct cs_view fields)
 {
     return fields.bytes < WORD_BYTES ? UINT64_MAX : load_u64(fields.data);

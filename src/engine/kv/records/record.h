@@ -28,6 +28,7 @@
  *   ROLE    2^16 + 6; number of permissions; name; then for each: type (1), key, end
  *   ACCOUNT 2^16 + 7; id, generation, 1 for no_password, number of roles; name; hash; roles
  *           In these two, each text has its length (4) before it, and a zero byte after it.
+ *   SUSPENDED  2^16 + 8; the rest as in USER: a user that awaits its confirmation (U16)
  *
  * AUTH, the roles and the accounts follow the users, in this order.
  * TOTALS comes first. LEVEL, USERS, the users and the sessions (by last use) follow in this order,
@@ -70,6 +71,7 @@ enum { // any other kind is a level
     KV_LATER_AUTH,
     KV_LATER_ROLE,
     KV_LATER_ACCOUNT,
+    KV_LATER_SUSPENDED,
     KV_LATER_END, // follows the last kind
 };
 
@@ -97,6 +99,8 @@ size_t kv_record_take_words(struct cs_view fields, uint64_t *out_words, size_t c
 
 /* The first field of a LATER record; UINT64_MAX: it has none. */
 uint64_t kv_record_kind(struct cs_view fields);
+/* True if a LATER record is USER or SUSPENDED. */
+bool kv_record_is_user(struct cs_view fields);
 
 /* A record of 8-byte fields followed by arbitrary bytes. */
 void kv_record_put_mixed(struct cs_buffer *out,

@@ -11,6 +11,12 @@ static const struct user ROOT = {
 
 /* ---- credentials ---- */
 
+static bool has_token(const struct caller *caller)
+{
+    return (caller->kind == CREDENTIAL_HASH || caller->kind == CREDENTIAL_KEY) &&
+           caller->credential.bytes == CREDENTIAL_BYTES;
+}
+
 /* The serial number of root's token with this credential, or 0. */
 static uint32_t
 find_root(const struct callers *callers, uint32_t kind, const uint8_t *credential)
@@ -84,29 +90,45 @@ static const struct user *find_account(struct callers *callers,
     return account->user;
 }
 
+/* The stored user that this token or certificate names, even if it is suspended. */
+static const struct user *find_token_user(const struct callers *callers,
+                                          const struct caller *caller)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    if (caller->kind == CREDENTIAL_NAME) { // no token's user is named root
+        return callers->settings->security == SERVICE_OPEN
+                   ? NULL
+                   : kv_user_by_name(kv, caller->credential);
+    }
+    if (!has_token(caller)) {
+        return NULL;
+    }
+    return caller->kind == CREDENTIAL_HASH ? kv_user_by_hash(kv, caller->credential.data)
+                                           : kv_user_by_key(kv, caller->credential.data);
+}
+
+bool callers_is_suspended(const struct callers *callers, const struct caller *caller)
+{
+    const struct user *user = find_token_user(callers, caller);
+    return user != NULL && user->is_suspended &&
+           callers->settings->security != SERVICE_OPEN;
+}
+
 const struct user *callers_find(struct callers *callers,
                                 const struct caller *caller,
                                 struct identity *out_identity)
 {
-    const struct kv *kv = replica_state(callers->replica);
-    const uint8_t *bytes = caller->credential.data;
-    const struct user *user = NULL;
     *out_identity = (struct identity){0};
-    if (caller->kind == CREDENTIAL_NAME) { // no token's user is named root
-        user = callers->settings->security == SERVICE_OPEN
-                   ? NULL
-                   : kv_user_by_name(kv, caller->credential);
-        user = user != NULL ? user : find_account(callers, caller, out_identity);
-    } else if (caller_has_login(caller)) {
-        user = find_account(callers, caller, out_identity);
-    } else if (caller->credential.bytes != CREDENTIAL_BYTES) {
+    if (has_token(caller)) {
+        out_identity->root = find_root(callers, caller->kind, caller->credential.data);
+    }
+    const struct user *user =
+        out_identity->root != 0 ? &ROOT : find_token_user(callers, caller);
+    if (user != NULL && user->is_suspended) {
         return NULL;
-    } else if (caller->kind == CREDENTIAL_HASH) {
-        out_identity->root = find_root(callers, CREDENTIAL_HASH, bytes);
-        user = out_identity->root != 0 ? &ROOT : kv_user_by_hash(kv, bytes);
-    } else if (caller->kind == CREDENTIAL_KEY) {
-        out_identity->root = find_root(callers, CREDENTIAL_KEY, bytes);
-        user = out_identity->root != 0 ? &ROOT : kv_user_by_key(kv, bytes);
+    }
+    if (user == NULL && (caller->kind == CREDENTIAL_NAME || caller_has_login(caller))) {
+        user = find_account(callers, caller, out_identity);
     }
     if (user != NULL) {
         out_identity->user = user->id;

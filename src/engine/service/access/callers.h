@@ -74,7 +74,12 @@ void callers_set_account(const struct callers *callers,
                          const struct account *account,
                          uint32_t generation,
                          struct identity *identity);
-/* NULL if this node's state has no such user. The user is valid until the next apply. */
+/* True if the credential is that of a suspended user (U16), on a node that has a secret. */
+bool callers_is_suspended(const struct callers *callers, const struct caller *caller);
+/*
+ * NULL if this node's state has no such user, or has it as suspended. The user is valid until the
+ * next apply.
+ */
 const struct user *callers_find(struct callers *callers,
                                 const struct caller *caller,
                                 struct identity *out_identity);

@@ -5,7 +5,7 @@
 // A node's obstacle already says that it is delayed or stopping.
 #define NO_OWN_PROBLEM                                                                   \
     "unreachable learners stuck even_voters quota nospace idempotency delay "            \
-    "stopping "
+    "stopping suspended "
 
 static const struct {
     const char *kind;

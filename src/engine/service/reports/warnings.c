@@ -385,6 +385,14 @@ uint32_t warnings_collect(const struct replica *replica,
                    "read and write all keys. Set cluster/secret and restart it. To run "
                    "without a secret and without this warning, remove all tokens first");
     }
+    uint64_t suspended = kv_suspended_user_count(replica_state(replica));
+    if (settings->security != SERVICE_OPEN && suspended > 0) {
+        WARN(&list, "suspended",
+             "the restore has suspended %s, because the backup lacks later revocations. "
+             "See `consens token ls`, remove the revoked ones with `consens token rm "
+             "NAME`, and then run `consens token confirm --all`",
+             plural_of(suspended, "access token").text);
+    }
     for (uint32_t i = 0; i < NODE_STATS_WARNINGS; i++) {
         warn(&list, NAMES[i], stats->warnings[i].text);
     }
