@@ -54,7 +54,7 @@ static const struct cli_command COMMANDS[] = {
      .example = "10.0.0.1 10.0.0.2 10.0.0.3",
      .usage =
       "usage: consens init HOST[:PORT]... [--data DIR] [--etcd]\n"
-      "       consens init --secret FILE [--ca FILE]\n"
+      "       consens init --secret FILE [--ca FILE] [--bootstrap DIR]\n"
       "\n"
       "Writes consens.cfg, secret and ca.pem into the current directory, for nodes\n"
       "n1, n2, ... on these hosts, and prints the next commands. PORT is the HTTPS\n"

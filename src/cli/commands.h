@@ -113,7 +113,7 @@ int cli_run_watch(struct remote *remote);
 int cli_run_whoami(struct remote *remote);
 int cli_keep_members(const struct remote *remote, struct cli_arguments names);
 int cli_convert_snapshot(const char *backup, const char *target);
-/* `init` without hosts. `ca` may be NULL. */
-int cli_init_secret(const char *secret, const char *ca);
+/* `init` without hosts. `ca` and `first_data` may be NULL. */
+int cli_init_secret(const char *secret, const char *ca, const char *first_data);
 
 #endif

@@ -116,6 +116,43 @@ static void init_overwrites_nothing_and_leaves_nothing(void **state)
     remove_files();
 }
 
+static void only_the_run_that_makes_the_secret_leaves_an_order(void **state)
+{
+    (void)state;
+    assert_int_equal(mkdir("data", 0700) | mkdir("data/lost+found", 0700), 0);
+    CONSENS("init", "--secret", "missing/secret", "--bootstrap", "data");
+    assert_int_not_equal(run.code, 0);
+    assert_int_equal(access("data/bootstrap", F_OK), -1);
+    CONSENS("init", "--secret", "secret", "--bootstrap", "data");
+    assert_int_equal(run.code, 0);
+    assert_int_equal(unlink("data/bootstrap"), 0);
+    CONSENS("init", "--secret", "secret", "--bootstrap", "data");
+    assert_int_equal(run.code, 0);
+    assert_int_equal(access("data/bootstrap", F_OK), -1);
+    remove_files();
+}
+
+static void no_order_is_left_beside_data(void **state)
+{
+    (void)state;
+    assert_int_equal(mkdir("used", 0700) | mkdir("used/n1", 0700), 0);
+    CONSENS("init", "--secret", "secret", "--bootstrap", "used");
+    assert_int_equal(run.code, 0);
+    assert_int_equal(access("used/bootstrap", F_OK), -1);
+    remove_files();
+}
+
+static void an_order_that_cannot_be_left_names_the_command(void **state)
+{
+    (void)state;
+    CONSENS("init", "--secret", "secret", "--bootstrap", "missing");
+    assert_int_not_equal(run.code, 0);
+    assert_non_null(strstr(run.err, "run \"consens bootstrap\""));
+    remove_files();
+    CONSENS("init", "localhost", "--bootstrap", ".");
+    assert_refused("expected either hosts");
+}
+
 static void init_refuses_hosts_that_cannot_form_a_cluster(void **state)
 {
     (void)state;
@@ -182,6 +219,9 @@ int main(void)
         cmocka_unit_test(a_host_with_only_ipv6_listens_on_ipv6),
         cmocka_unit_test(ca_prints_the_server_key_of_the_secret),
         cmocka_unit_test(init_overwrites_nothing_and_leaves_nothing),
+        cmocka_unit_test(only_the_run_that_makes_the_secret_leaves_an_order),
+        cmocka_unit_test(no_order_is_left_beside_data),
+        cmocka_unit_test(an_order_that_cannot_be_left_names_the_command),
         cmocka_unit_test(init_refuses_hosts_that_cannot_form_a_cluster),
         cmocka_unit_test(settings_that_need_a_secret_are_refused_without_one),
         cmocka_unit_test(config_check_loads_the_secret_and_the_certificates),

@@ -32,8 +32,9 @@ struct new_file {
 
 struct plan {
     const char *data;   // server/data; NULL: the default
-    const char *secret; // these two are for cli_init_secret()
+    const char *secret; // these three are for cli_init_secret()
     const char *ca;
+    const char *first_data;
     bool has_etcd;
     size_t count;
     struct address addresses[SETTINGS_NODES_MAX]; // of HTTP
@@ -265,6 +266,9 @@ const struct cli_option cli_init_options[] = {
      "write a new secret to FILE (or CONSENS_SECRET), unless\n"
      "that exists"},
     {"ca", "FILE", CLI_FIELD(struct plan, ca), "make FILE the CA file of that secret"},
+    {"bootstrap", "DIR", CLI_FIELD(struct plan, first_data),
+     "if the secret is new, let the first node found the cluster\n"
+     "once. DIR is that node's empty data directory"},
     {0},
 };
 
@@ -285,12 +289,12 @@ static int init_secret(const struct plan *plan, const char *variable, int host_c
     if (host_count > 0 || plan->data != NULL || plan->has_etcd || secret == NULL ||
         secret[0] == '\0') {
         log_message("consens init: expected either hosts, with --data and --etcd, or "
-                    "--secret FILE, with --ca");
+                    "--secret FILE, with --ca and --bootstrap");
         return CLI_USAGE;
     }
     return check_path("cluster/secret", secret,
                       plan->secret != NULL ? "--secret" : "CONSENS_SECRET")
-               ? cli_init_secret(secret, plan->ca)
+               ? cli_init_secret(secret, plan->ca, plan->first_data)
                : CLI_USAGE;
 }
 
@@ -304,7 +308,7 @@ int cli_run_init(int argc, char **argv)
     }
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *variable = environment_read("CONSENS_SECRET", text);
-    if (plan.secret != NULL || plan.ca != NULL ||
+    if (plan.secret != NULL || plan.ca != NULL || plan.first_data != NULL ||
         (variable != NULL && arguments.count == 0)) {
         return init_secret(&plan, variable, arguments.count);
     }

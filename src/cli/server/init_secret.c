@@ -1,6 +1,6 @@
 /*
- * init_secret.c - `consens init --secret FILE [--ca FILE]`, which can be repeated, also by several
- * processes at once.
+ * init_secret.c - `consens init --secret FILE [--ca FILE] [--bootstrap DIR]`, which can be
+ * repeated, also by several processes at once.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): renameat2, mkostemp
 #include "base/fs/files.h"
@@ -11,13 +11,15 @@
 #include "cli/remote/input.h"
 #include "net/crypto/authority.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { CA_BYTES_MAX = 64 * 1024, CA_MODE = 0644 };
+enum { CA_BYTES_MAX = 64 * 1024, CA_MODE = 0644, ORDER_MODE = 0644 };
 
 // NFS has no RENAME_NOREPLACE, and some shared folders have no links.
 static int publish(const char *staged, const char *path)
@@ -50,7 +52,10 @@ static int create_secret(const char *path)
     return error == 0 ? files_sync_parent(path) : error;
 }
 
-static int provide_secret(const char *path, struct secrets *out, struct error *out_error)
+static int provide_secret(const char *path,
+                          struct secrets *out,
+                          bool *out_is_new,
+                          struct error *out_error)
 {
     struct stat status;
     int error = lstat(path, &status) == 0 ? EEXIST : create_secret(path);
@@ -63,10 +68,69 @@ static int provide_secret(const char *path, struct secrets *out, struct error *o
         error_add(out_error, ". It was left as it is");
         return CLI_USAGE;
     }
-    (void)printf(error == 0
+    *out_is_new = error == 0;
+    (void)printf(*out_is_new
                      ? "Wrote the secret %s. It gives full access, so keep it private.\n"
                      : "Kept the secret %s.\n",
                  path);
+    return CLI_OK;
+}
+
+// Returns 0 or an errno, which is ENOTEMPTY if the directory may hold a node's data.
+static int check_empty(const char *path)
+{
+    DIR *directory = opendir(path);
+    if (directory == NULL) {
+        return errno;
+    }
+    const struct dirent *entry = NULL;
+    do {
+        errno = 0;
+        entry =
+            readdir(directory); // NOLINT(concurrency-mt-unsafe): the stream is private
+    } while (entry != NULL &&
+             (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+              strcmp(entry->d_name, "lost+found") == 0));
+    int error = entry != NULL ? ENOTEMPTY : errno;
+    (void)closedir(directory);
+    return error;
+}
+
+// Returns 0 or an errno.
+static int create_order(const char *directory)
+{
+    char path[OUTPUT_PATH_BYTES];
+    if (snprintf(path, sizeof path, "%s/bootstrap", directory) >= (int)sizeof path) {
+        return ENAMETOOLONG;
+    }
+    int handle = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, ORDER_MODE);
+    if (handle < 0) {
+        return errno;
+    }
+    int error = fsync(handle) == 0 ? 0 : errno;
+    (void)close(handle);
+    return error == 0 ? files_sync_parent(path) : error;
+}
+
+// Call it only once a new secret is durable: no cluster can have used that one. A crash in between
+// leaves no order, so the nodes wait. In the other order, it could outlast the run and meet an old
+// secret.
+static int leave_order(const char *directory, struct error *out_error)
+{
+    int error = check_empty(directory);
+    if (error == ENOTEMPTY) {
+        (void)printf("Ordered no new cluster, because %s is not empty.\n", directory);
+        return CLI_OK;
+    }
+    error = error == 0 ? create_order(directory) : error;
+    if (error != 0) {
+        (void)error_set(out_error,
+                        "cannot leave the order in %s: %s. The secret stays; start the "
+                        "nodes, and run \"consens bootstrap\"",
+                        directory, files_strerror(error).text);
+        return CLI_IO_ERROR;
+    }
+    (void)printf("Ordered the node of %s to found a new cluster.\n", directory);
     return CLI_OK;
 }
 
@@ -118,11 +182,15 @@ provide_ca(const char *path, const struct secrets *secrets, struct error *out_er
     return CLI_OK;
 }
 
-int cli_init_secret(const char *secret, const char *ca)
+int cli_init_secret(const char *secret, const char *ca, const char *first_data)
 {
     struct secrets secrets;
     struct error error = {0};
-    int code = provide_secret(secret, &secrets, &error);
+    bool is_new = false;
+    int code = provide_secret(secret, &secrets, &is_new, &error);
+    if (is_new && first_data != NULL) {
+        code = leave_order(first_data, &error);
+    }
     if (code == CLI_OK && ca != NULL) {
         code = provide_ca(ca, &secrets, &error);
     }
