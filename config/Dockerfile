@@ -34,11 +34,12 @@ RUN mkdir /static && if [ -n "$TARGETARCH" ]; then make dist ARCHES="$TARGETARCH
 FROM scratch AS static
 COPY --from=dist /static /
 
-# With --target etcd: a stand-in for etcd's image. Like that, it runs as root.
+# With --target etcd: a stand-in for etcd's image. Like that, it runs as root, and relative paths begin in /var/lib/etcd.
 FROM scratch AS etcd
 COPY --from=build /image /
 COPY --from=etcdctl /tools /
 ENV PATH=/usr/local/bin:/usr/bin
+WORKDIR /var/lib/etcd
 EXPOSE 2379 2380
 CMD ["etcd"]
 

@@ -26,7 +26,8 @@ pki=/etc/kubernetes/pki/etcd
 mkdir -p image/{proc,dev,var/lib/etcd} image$pki
 mount -t proc proc image/proc
 for device in null urandom; do touch image/dev/$device && mount --bind /dev/$device image/dev/$device; done
-in_image=(env -i "$(sed -n '/^FROM .* AS etcd$/,/^$/s/^ENV //p' "$config/Dockerfile")" "$(command -v chroot)" "$work/image")
+instruction() { sed -n "/^FROM .* AS etcd\$/,/^\$/s/^$1 //p" "$config/Dockerfile"; }
+in_image=(env -i "$(instruction ENV)" "$(command -v unshare)" --root="$work/image" --wd="$(instruction WORKDIR)")
 inside() { timeout 60 "${in_image[@]}" "$@" 2>>node-commands.log; }
 quietly() { inside "$@" >>node-commands.log; }
 succeeds() { # WHAT COMMAND...
@@ -36,10 +37,12 @@ succeeds() { # WHAT COMMAND...
 stop() { kill "${pids[0]}" && wait "${pids[0]}"; }
 
 # ---- a compose file: plain text, and etcdctl's default endpoint ----
-spawn_node 0 "${in_image[@]}" etcd -advertise-client-urls=http://127.0.0.1:2379 -listen-client-urls http://0.0.0.0:2379 --data-dir /etcd
+spawn_node 0 "${in_image[@]}" etcd -advertise-client-urls=http://127.0.0.1:2379 -listen-client-urls http://0.0.0.0:2379
 succeeds 'a health check passes' until_true 30 quietly etcdctl endpoint health
 succeeds 'also through the shell' quietly /bin/sh -c 'ETCDCTL_API=3 etcdctl endpoint health || exit 1'
+succeeds "without --data-dir, the data is where etcd's image has it" test -d image/var/lib/etcd/default.etcd/member
 stop
+rm -r image/var/lib/etcd/default.etcd
 quietly etcdctl endpoint health --command-timeout 300ms
 is 'it fails without the node' 1 $?
 
@@ -67,7 +70,7 @@ saved=$(inside etcdctl "${tls[@]}" get --prefix / -w json | jq -c .kvs)
 like 'there is a key to save' '"value":"c2F2ZWQ="' "$saved"
 succeeds 'etcdctl saves a snapshot' quietly etcdctl "${tls[@]}" snapshot save /var/lib/etcd/snapshot.db
 quietly sh -c "ETCDCTL_API=3 etcdctl ${tls[*]} snapshot save relative.db"
-succeeds 'also through the shell' test -s image/relative.db
+succeeds 'also through the shell, where a relative path is on the volume' test -s image/var/lib/etcd/relative.db
 is 'etcdutl reads its revision' "$(jq '.[0].mod_revision' <<<"$saved")" \
     "$(inside etcdutl snapshot status /var/lib/etcd/snapshot.db -w json | jq .revision)"
 quietly etcdctl "${tls[@]}" put /registry/b later
