@@ -44,6 +44,21 @@ groups:
             No node can serve writes or linearizable reads. Start the stopped nodes, and check the network between
             the peer ports. If a majority of the disks is lost, see the manual recovery.md.
 
+      # With service discovery, a pod that is deleted or cannot be scheduled is no target, so no series is 0.
+      - alert: ConsensNoNodes
+        expr: >-
+          group by (namespace, job, cluster) (last_over_time(instance:consens:up[1d]))
+          unless on (namespace, job, cluster) instance:consens:up
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            has no nodes to scrape.
+          description: >-
+            All its targets have gone. Check that its pods exist and can be scheduled. If you have removed or relabeled
+            the cluster, silence this alert; it ends after a day.
+
       # A cluster of one or two voters never tolerates a failure, so it does not alert.
       - alert: ConsensNoFailureTolerated
         expr: >-

@@ -43,6 +43,24 @@ tests:
           - {labels: '{alertname="ConsensNoLeader", job="consens", cluster="east"}', value: 1}
           - {labels: '{alertname="ConsensNoLeader", job="consens-c"}', value: 1}
 
+  - name: a cluster whose targets have all gone alerts, but not one that shrinks or restarts, nor another service
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", job="consens", pod="kv-0"}', values: 1+0x5 stale}
+      - {series: 'up{namespace="a", job="consens", pod="kv-1"}', values: 1+0x5 stale}
+      - {series: 'up{namespace="b", job="kv", pod="kv-0"}', values: 1+0x5 stale}
+      - {series: 'consens_ready{namespace="b", job="kv", pod="kv-0"}', values: 1+0x5 stale}
+      - {series: 'up{namespace="c", job="consens", pod="kv-0"}', values: 1+0x120}
+      - {series: 'up{namespace="c", job="consens", pod="kv-1"}', values: 1+0x5 stale}
+      - {series: 'up{namespace="d", job="consens", pod="kv-0"}', values: 1+0x119 stale}
+      - {series: 'up{namespace="e", job="web", pod="web-0"}', values: 1+0x5 stale}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="ConsensNoNodes", namespace="a", job="consens"}', value: 1}
+          - {labels: '{alertname="ConsensNoNodes", namespace="b", job="kv"}', value: 1}
+
   - name: a release of the same name in another namespace hides nothing, whatever the job is called
     interval: 1m
     input_series:
