@@ -30,21 +30,17 @@ static const char BALLAST_NAME[] =
     "-----------------------------------------------------------------------------------"
     "-----------------------------------------------------------------------------------";
 
-static bool has_type(int handle, uint32_t type)
-{
-    struct statfs status;
-    return fstatfs(handle, &status) == 0 && (uint32_t)status.f_type == type;
-}
-
-/* Blocks that are reserved for the superuser count only for root. Btrfs has them for metadata. */
+/*
+ * Reserved blocks never count. The user id does not show who may use them: root of a user namespace
+ * may not, and Btrfs keeps them for metadata.
+ */
 uint64_t volume_free_bytes(int handle)
 {
     struct statvfs status;
     if (fstatvfs(handle, &status) != 0 || status.f_blocks == 0) {
         return UINT64_MAX; // ramfs has no sizes
     }
-    bool has_all = geteuid() == 0 && !has_type(handle, BTRFS_SUPER_MAGIC);
-    return (has_all ? status.f_bfree : status.f_bavail) * status.f_frsize;
+    return status.f_bavail * status.f_frsize;
 }
 
 uint64_t volume_used_bytes(int handle)
@@ -95,7 +91,8 @@ static uint64_t reserve_most(int handle, uint64_t offset, uint64_t end)
 
 bool volume_needs_ballast(int directory)
 {
-    return has_type(directory, XFS_SUPER_MAGIC);
+    struct statfs status;
+    return fstatfs(directory, &status) == 0 && (uint32_t)status.f_type == XFS_SUPER_MAGIC;
 }
 
 /* The ballast's size is the space that it has. */

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 /* Of the volume that holds an open file or directory. Both ignore quotas. */
-uint64_t volume_free_bytes(int handle); // for this user; UINT64_MAX: unknown
+uint64_t volume_free_bytes(int handle); // for any user; UINT64_MAX: unknown
 uint64_t volume_used_bytes(int handle); // 0: unknown
 
 /* `reserve` of struct files. */
