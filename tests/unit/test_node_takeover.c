@@ -6,6 +6,7 @@
 #include "node/datadir/notes.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_files.h"
+#include "node/takeover/takeover_setup.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 #include "unit/support/scratch.h"
@@ -90,20 +91,27 @@ static enum etcd_opening try_to_open(void)
     return result;
 }
 
-static int prepare(void)
+static int prepare_as(struct as_etcd given)
 {
+    given.is_on = true;
     settings = (struct settings){.node_count = 1,
                                  .nodes[0].name = "given",
                                  .is_join = true,
-                                 .data_directory = "member/consens",
-                                 .as_etcd = {.is_on = true, .directory = "."}};
+                                 .as_etcd = given};
+    (void)snprintf(settings.data_directory, sizeof settings.data_directory,
+                   "%s/member/consens", given.directory);
     (void)snprintf(settings.as_etcd.initial_cluster,
                    sizeof settings.as_etcd.initial_cluster, "%s", initial_cluster);
     int code = takeover_prepare(&settings, &error);
-    if (code == 0) {
+    if (code == 0 && takeover_is_pending(&settings)) {
         etcd_directory_close(&settings.takeover->etcd);
     }
     return code;
+}
+
+static int prepare(void)
+{
+    return prepare_as((struct as_etcd){.directory = "."});
 }
 
 static void a_directory_that_may_lack_writes_is_refused(void **state)
@@ -222,6 +230,87 @@ static void a_refusal_that_reaches_nobody_has_the_advice_for_both_cases(void **s
     assert_non_null(strstr(error.text, "In that case do not start etcd"));
 }
 
+static void make_directories(const char *path)
+{
+    char part[256];
+    for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
+        (void)snprintf(part, sizeof part, "%.*s", (int)(end - path), path);
+        (void)mkdir(part, 0700);
+    }
+}
+
+/* Moves etcd's files to the directory for one start. `installer` is NULL if that must succeed. */
+static void start_in(const char *directory, const char *peer_url, const char *installer)
+{
+    struct as_etcd given = {0};
+    char member[256];
+    (void)snprintf(given.directory, sizeof given.directory, "%s", directory);
+    (void)snprintf(given.peer_urls, sizeof given.peer_urls, "%s", peer_url);
+    (void)snprintf(member, sizeof member, "%s/member", directory);
+    make_directories(member);
+    assert_int_equal(rename("member", member), 0);
+    assert_int_equal(prepare_as(given), installer != NULL ? ENGINE_EXIT_SETTINGS : 0);
+    assert_int_equal(rmdir(settings.data_directory), installer != NULL ? -1 : 0);
+    assert_true(installer == NULL || strstr(error.text, installer) != NULL);
+    assert_int_equal(rename(member, "member"), 0);
+}
+
+static void
+installers_that_need_etcds_files_are_refused_until_the_data_moves(void **state)
+{
+    (void)state;
+    const char *pod = "https://etcd-0.etcd-discovery.guest.svc:2380";
+    write_etcd(1);
+    start_in("./var/lib/rancher/rke2/server/db/etcd", "", "data-dir of RKE2");
+    start_in("./var/lib/rancher/rke2/server/db/renamed", "", NULL);
+    start_in("./var/lib/data", pod, "data-dir of HyperShift");
+    start_in("./var/lib/data", "https://etcd-0.etcd.guest.svc:2380", NULL);
+    start_in("./var/lib/renamed", pod, NULL);
+    start_in("./var/lib/k0s/etcd", "", "data-dir of k0s");
+    make_directories("./chosen/pki/etcd/");
+    start_in("./chosen/etcd", "", NULL);
+    write_file("chosen/pki/etcd/jwt.pub", view_of_text("key"));
+    start_in("./chosen/etcd", "", "data-dir of k0s");
+    start_in("./chosen/renamed", "", NULL);
+}
+
+static void raised_limits_are_refused_only_if_etcd_has_served_with_them(void **state)
+{
+    (void)state;
+    const struct as_etcd bytes = {.directory = ".", .request_bytes_max = 1572865};
+    const struct as_etcd operations = {.directory = ".", .txn_operations_max = 1025};
+    write_etcd(1);
+    assert_int_equal(prepare_as(bytes), 0);
+    raft_file_print(&file, RAFT_FILE_ENTRY, "2=2 3=2");
+    write_file(SEGMENT(0), view_of_buffer(&file.bytes));
+    assert_int_equal(prepare_as(bytes), ENGINE_EXIT_SETTINGS);
+    assert_int_equal(prepare_as(operations), ENGINE_EXIT_SETTINGS);
+    assert_non_null(strstr(error.text, "max-txn-ops is 1025"));
+    assert_int_equal(prepare_as((struct as_etcd){.directory = ".",
+                                                 .request_bytes_max = 1572864,
+                                                 .txn_operations_max = 1024}),
+                     0);
+}
+
+/* Without its first slash, the path of this directory is relative, and has data below "/". */
+static void an_empty_relative_directory_does_not_hide_data_of_another_image(void **state)
+{
+    (void)state;
+    struct as_etcd given = {0};
+    char here[512];
+    assert_non_null(getcwd(here, sizeof here));
+    (void)snprintf(given.directory, sizeof given.directory, "%s", here + 1);
+    assert_true(takeover_setup_check_relative(&given, &error));
+    write_etcd(1);
+    assert_int_equal(prepare_as(given), ENGINE_EXIT_SETTINGS);
+    assert_non_null(strstr(error.text, here));
+    assert_int_equal(access(given.directory, F_OK), -1);
+    assert_int_equal(chdir("/"), 0);
+    bool is_same = takeover_setup_check_relative(&given, &error);
+    assert_int_equal(chdir(here), 0);
+    assert_true(is_same);
+}
+
 /* A member that has finished replies to the first frame that does not ask for its name. */
 static void *reply_once(void *router)
 {
@@ -277,6 +366,9 @@ int main(void)
         TEST(a_member_whose_name_may_be_lost_is_not_left_out),
         TEST(closing_keeps_the_files_of_each_takeover),
         TEST(a_used_directory_beside_files_of_etcd_is_refused),
+        TEST(installers_that_need_etcds_files_are_refused_until_the_data_moves),
+        TEST(raised_limits_are_refused_only_if_etcd_has_served_with_them),
+        TEST(an_empty_relative_directory_does_not_hide_data_of_another_image),
         TEST(a_refusal_that_reaches_nobody_has_the_advice_for_both_cases),
         TEST(a_refusal_advises_no_etcd_beside_a_member_that_has_finished),
     };

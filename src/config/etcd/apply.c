@@ -374,6 +374,8 @@ static void take_numbers(const struct as_etcd_raw_settings *raw,
     }
     settings->as_etcd.quota_bytes =
         (uint64_t)clamp(as_etcd_number(raw, "quota-backend-bytes"), 0, INT64_MAX / 2);
+    settings->as_etcd.request_bytes_max = as_etcd_number(raw, "max-request-bytes");
+    settings->as_etcd.txn_operations_max = as_etcd_number(raw, "max-txn-ops");
     settings->as_etcd.login_ttl_s = (uint32_t)clamp(find_login_ttl_s(raw), 0, INT32_MAX);
 }
 

@@ -61,6 +61,8 @@ struct as_etcd { // all zero: the node was started by `consens server`
     char wal_directory[AS_ETCD_TEXT_BYTES]; // wal-dir, or ""
     char cors[AS_ETCD_TEXT_BYTES];          // origins, separated by commas; "": not set
     uint64_t quota_bytes;                   // quota-backend-bytes; 0: not set
+    int64_t request_bytes_max;              // max-request-bytes; 0: not set
+    int64_t txn_operations_max;             // max-txn-ops; 0: not set
     uint32_t learners_max;                  // max-learners; 0: not set
     uint32_t bcrypt_cost;                   // 0: not set
     int64_t lease_min_s;                    // of etcd with these flags

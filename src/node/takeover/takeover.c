@@ -14,6 +14,7 @@
 #include "node/start/probe.h"
 #include "node/takeover/takeover_files.h"
 #include "node/takeover/takeover_refusal.h"
+#include "node/takeover/takeover_setup.h"
 
 #include <errno.h>
 
@@ -268,6 +269,14 @@ static void drop_other_members(struct etcd_directory *etcd)
 
 /* ---- the three kinds of directories ---- */
 
+/* A restore by etcd's tools may serve clients that have long kept to the limits of consens. */
+static bool check_setup(const struct settings *settings, struct error *out_error)
+{
+    return takeover_setup_check_installer(&settings->as_etcd, out_error) &&
+           (!settings->takeover->etcd.log.has_run ||
+            takeover_setup_check_limits(&settings->as_etcd, out_error));
+}
+
 static enum engine_exit
 begin_takeover(struct settings *settings, struct start *start, struct error *out_error)
 {
@@ -284,6 +293,8 @@ begin_takeover(struct settings *settings, struct start *start, struct error *out
     if (opening != ETCD_OPENED) {
         code = opening == ETCD_INCOMPLETE ? ENGINE_EXIT_DAMAGED : ENGINE_EXIT_DIRECTORY;
         error_add(out_error, "%s", opening == ETCD_INCOMPLETE ? TAKEOVER_REPLACE : "");
+    } else if (!start->facts[DISK_STARTED] && !check_setup(settings, out_error)) {
+        code = ENGINE_EXIT_SETTINGS;
     } else if (!takeover_files_check(takeover->member, out_error)) {
         code = ENGINE_EXIT_DIRECTORY;
     } else if (!list_founders(settings, out_error)) {
@@ -355,6 +366,10 @@ static enum engine_exit choose(struct settings *settings,
         takeover->stage = facts[DISK_IMPORTING] ? TAKEOVER_MOVING
                           : files->is_closed    ? TAKEOVER_CLOSED
                                                 : TAKEOVER_OPEN;
+    } else if (!takeover_setup_check_relative(&settings->as_etcd, out_error) ||
+               (!settings->is_join &&
+                !takeover_setup_check_installer(&settings->as_etcd, out_error))) {
+        return ENGINE_EXIT_SETTINGS;
     }
     return plan.action == DO_RESUME ? resume(settings, &own, out_error)
                                     : list_initial(settings, out_error);
