@@ -37,11 +37,12 @@ static void execute(const struct raft_log *log)
                                    &survey, {1000, 100000, 0, UINT64_MAX},
                                    2,       &(struct takeover_alarm){.count = 0}};
     struct cs_digest digest;
-    uint64_t index = 0;
+    struct takeover_replay replay;
     memset(&survey, 0, sizeof survey);
     state.kv = etcd_import(&bolt, &state.limits, NULL, &survey, &digest);
     CHECK(state.kv != NULL);
-    CHECK(takeover_log_execute(log, &state, &index) == NULL || index != 0);
+    CHECK(takeover_log_execute(log, &state, &replay) == NULL || replay.index != 0);
+    CHECK(replay.committed_revision <= replay.revision);
     kv_destroy(&state.kv);
 }
 

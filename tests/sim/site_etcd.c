@@ -136,6 +136,7 @@ bool site_etcd_choose(struct site *site, struct site_server *server)
     bool *facts = process->found.peer_facts.start.facts;
     uint32_t own = 1u << (server - site->servers);
     struct datadir_name kept;
+    site_member_of(site, server)->takeover.rank.refuted = 0;
     peer_facts_take_settings(&process->found.peer_facts, &process->settings);
     CHECK(datadir_settle(&server->machine->files, &kept) == 0);
     CHECK(disk_facts_take_disk(&process->found, &server->machine->files) == 0);
@@ -235,7 +236,11 @@ bool site_etcd_import(struct site *site, struct site_server *server)
                                  machines_draw_id(&site->machines)};
     struct datadir_change change = {FATE_DROP, write_state, .context = &import};
     struct error why;
+    uint64_t refuted = takeover->rank.refuted;
     read_log(member, (uint32_t)(server - site->servers), server->listed);
+    takeover->rank.refuted = refuted;
+    takeover->replay = (struct takeover_replay){.revision = kv_revision(import.kv),
+                                                .committed_revision = 1};
     takeover_rank_describe(takeover, import.kv, !member->is_partial);
     takeover_rank_take_facts(takeover, files,
                              server->process.found.peer_facts.start.facts);
@@ -253,6 +258,19 @@ bool site_etcd_import(struct site *site, struct site_server *server)
                     takeover_rank_format_note(takeover, false).text) == 0);
     kv_destroy(&import.kv);
     return is_done;
+}
+
+bool site_etcd_compare(struct site *site, struct site_server *server)
+{
+    struct error why;
+    enum takeover_verdict verdict =
+        takeover_rank_compare(&site_member_of(site, server)->takeover,
+                              &server->machine->files, server->machine->replica, &why);
+    CHECK(verdict != VERDICT_UNREADABLE);
+    if (verdict == VERDICT_DIFFERS) {
+        SITE_TRACE(site, server, "differs from the best in %s", why.text);
+    }
+    return verdict == VERDICT_AGREES;
 }
 
 void site_etcd_adopt(struct site *site,

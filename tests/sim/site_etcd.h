@@ -58,6 +58,8 @@ bool site_etcd_change(struct site *site, uint32_t members, uint32_t marked);
 bool site_etcd_choose(struct site *site, struct site_server *server);
 /* False: it refuses, or was interrupted. */
 bool site_etcd_import(struct site *site, struct site_server *server);
+/* False: its own data contradicts the snapshot that the replica has fetched. */
+bool site_etcd_compare(struct site *site, struct site_server *server);
 void site_etcd_adopt(struct site *site,
                      struct site_server *server,
                      struct paxos_id origin);

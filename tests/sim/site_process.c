@@ -454,8 +454,13 @@ void site_watch(void *context, struct machine *machine)
     if (replica_halt(machine->replica) != PAXOS_HALT_NONE) {
         halt(site, server, replica_halt(machine->replica));
     } else if (pulled.slot != 0 && origin_is_one(pulled.origin)) {
+        bool agrees = site_etcd_compare(site, server);
         end_run(server, true);
-        site_etcd_adopt(site, server, pulled.origin);
+        if (agrees) {
+            site_etcd_adopt(site, server, pulled.origin);
+        } else {
+            server->process.next = DO_IMPORT;
+        }
     } else if (pulled.slot != 0) {
         end_run(server, true);
         CHECK(wal_adopt_base(&machine->files, &pulled) == 0);

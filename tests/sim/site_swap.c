@@ -226,10 +226,16 @@ static void roll_back(struct site *site, uint32_t at)
     }
 }
 
-/* etcd notices the damage. The member may run the last release, or be forced. */
+/* etcd may notice the damage. The member may then run the last release, or be forced. */
 static void corrupt(struct site *site, uint32_t at)
 {
     struct site_member *member = &site->etcd->members[at];
+    if (chance(site, 500)) {
+        SITE_TRACE(site, &site->servers[at], "%s",
+                   "is corrupt, and etcd does not notice");
+        member->is_wrong = true;
+        return;
+    }
     member->is_wrong = site_etcd_change(site, mask_left(site), 1u << at);
     member->ignores_alarm = chance(site, 300);
     if (!member->ignores_alarm && chance(site, 400)) {

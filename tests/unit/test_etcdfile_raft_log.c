@@ -179,19 +179,19 @@ struct tail {
 };
 
 static struct takeover_alarm corrupt;
+static struct takeover_replay replay;
 
 static void check_tail(const struct tail *tail)
 {
     const struct takeover_state imported = {kv, &bolt,   &survey, {8, 8, 0, UINT64_MAX},
                                             2,  &corrupt};
     uint64_t before = kv_revision(kv);
-    uint64_t index = 0;
     raft_file_begin(&file);
     for (unsigned i = 0; i < REQUESTS_MAX && tail->requests[i] != NULL; i++) {
         add(APPLIED + 1 + i, tail->requests[i]);
     }
     assert_true(scan());
-    const char *why = takeover_log_execute(&wal, &imported, &index);
+    const char *why = takeover_log_execute(&wal, &imported, &replay);
     if ((why != NULL ? REFUSED : (int)(kv_revision(kv) - before)) != tail->revisions) {
         fail_msg("%s %s", tail->requests[0], why != NULL ? why : "has another effect");
     }

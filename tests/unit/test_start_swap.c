@@ -88,11 +88,29 @@ static void a_log_of_another_cluster_or_of_an_unknown_term_does_not_win(void **s
     assert_int_equal(decide(all, 0, &best).action, DO_NOTHING);
 }
 
+static void a_refuted_state_does_not_win_until_it_has_changed(void **state)
+{
+    (void)state;
+    uint32_t best = 0;
+    const struct wire_rank lagging = {.term = 2, .current_term = 2, .is_whole = 1};
+    struct wire_rank all[] = {lagging, lagging, lagging};
+    all[2].index = 1;
+    all[2].origin.high = all[1].refuted = 7;
+    for (uint32_t own = 0; own < COUNT; own++) {
+        const struct start_plan plan = decide(all, own, &best);
+        assert_int_equal(plan.action, DO_NOTHING);
+        assert_int_equal(plan.warnings[WARNING_OF_TAKEOVER], WHY_TAKEOVER_DIFFERS);
+    }
+    all[2].origin.high = 8;
+    assert_int_equal(decide(all, 1, &best).action, DO_FETCH);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_choose_the_newest_log_and_equal_ones_need_equal_data),
         cmocka_unit_test(a_log_of_another_cluster_or_of_an_unknown_term_does_not_win),
+        cmocka_unit_test(a_refuted_state_does_not_win_until_it_has_changed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

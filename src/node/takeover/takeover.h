@@ -33,6 +33,7 @@ struct takeover { // lasts as long as the process
     struct wire_rank rank;                 // of that log, after the import
     struct cs_digest data;                 // likewise, of its data
     struct takeover_alarm corrupt;         // likewise
+    struct takeover_replay replay;         // likewise
     // As NAME=URL,NAME=URL; "": etcd's members could not be read.
     char founders[SETTINGS_NODES_MAX * 2 * ETCD_MEMBER_TEXT_BYTES + 1];
     char given_name

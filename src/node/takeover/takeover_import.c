@@ -77,8 +77,8 @@ static bool execute_log(const struct settings *settings,
                                          backup_limits_of(settings),
                                          settings->as_etcd.lease_min_s,
                                          &settings->takeover->corrupt};
-    uint64_t index = 0;
-    const char *why = takeover_log_execute(&etcd->log, &state, &index);
+    struct takeover_replay *replay = &settings->takeover->replay;
+    const char *why = takeover_log_execute(&etcd->log, &state, replay);
     if (etcd->bolt.has_failed) {
         return error_set(out_why, "%s %s", etcd->database_path, etcd->bolt.why.text);
     }
@@ -90,7 +90,7 @@ static bool execute_log(const struct settings *settings,
                "write and delete a key (etcdctl put swap 1; etcdctl del swap), "
                "and try again",
                etcd->database_path, (unsigned long long)etcd->log.applied_index,
-               (unsigned long long)index, why);
+               (unsigned long long)replay->index, why);
 }
 
 static bool
@@ -243,14 +243,13 @@ enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
  * Switches to the snapshot fetched from the member with etcd's best log, because all founders must
  * begin with the same state. The note lets a later start keep that snapshot.
  */
-bool takeover_import_adopt(struct engine *engine)
+static bool adopt(struct engine *engine, const char *peer)
 {
     const struct paxos_id origin = replica_received(engine->replica)->origin;
-    log_line(
-        LOG_LEVEL_INFO,
-        "event=etcd_data_fetched peer=%s meaning=\"that member has "
-        "the best log of etcd\"",
-        replica_name(engine->replica, replica_takeover_order(engine->replica)->best));
+    log_line(LOG_LEVEL_INFO,
+             "event=etcd_data_fetched peer=%s meaning=\"that member has "
+             "the best log of etcd\"",
+             peer);
     struct error why;
     int error =
         note_write(&engine->files, NOTE_IMPORTING,
@@ -263,6 +262,32 @@ bool takeover_import_adopt(struct engine *engine)
         log_message("%s" TAKEOVER_UNCHANGED, why.text);
     }
     return error == 0;
+}
+
+/* The cluster forms only from equal states, so a founder that adopts nothing stops all (C14). */
+bool takeover_import_adopt(struct engine *engine)
+{
+    const char *peer =
+        replica_name(engine->replica, replica_takeover_order(engine->replica)->best);
+    struct error why;
+    enum takeover_verdict verdict = takeover_rank_compare(
+        engine->settings->takeover, &engine->files, engine->replica, &why);
+    if (verdict == VERDICT_AGREES) {
+        return adopt(engine, peer);
+    }
+    if (verdict == VERDICT_UNREADABLE) {
+        log_message(
+            "the data of %s cannot be compared: %s. Check the disk, and start the "
+            "node again" TAKEOVER_UNCHANGED,
+            peer, why.text);
+        return false;
+    }
+    log_text(LOG_LEVEL_ERROR,
+             "this member and %s differ in %s, which no lag explains. One of "
+             "them is corrupt" TAKEOVER_UNCHANGED,
+             peer, why.text);
+    engine->starting->next = DO_IMPORT; // the fetch has overwritten the own snapshot
+    return true;
 }
 
 /* ---- the move ---- */

@@ -15,7 +15,10 @@
 /* Before the log is opened. It takes the step START_READ. */
 enum engine_exit takeover_import(struct engine *engine, struct error *out_error);
 
-/* Once the log is closed: switches to the snapshot that it has fetched (C14), or logs why not. */
+/*
+ * Once the log is closed: switches to the snapshot that it has fetched, unless the own data
+ * contradicts it (C14). False: the disk has failed, which is logged.
+ */
 bool takeover_import_adopt(struct engine *engine);
 
 /*

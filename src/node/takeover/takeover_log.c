@@ -421,22 +421,28 @@ static const char *execute_entry(struct execution *run, struct cs_view rest)
                : why;
 }
 
-/* Replays the WAL onto the imported state. After a failure, *out_index names the entry. */
+/* Replays the WAL onto the imported state. After a failure, out->index names the entry. */
 const char *takeover_log_execute(const struct raft_log *log,
                                  const struct takeover_state *state,
-                                 uint64_t *out_index)
+                                 struct takeover_replay *out)
 {
     struct execution run = {.state = state, .kv = state->kv};
     const char *why = log->missing_index != 0 ? "is too far ahead of the database" : NULL;
-    *out_index = log->missing_index;
+    *out = (struct takeover_replay){.index = log->missing_index,
+                                    .revision = kv_revision(run.kv),
+                                    .committed_revision = kv_revision(run.kv)};
     state->out_corrupt->count = 0;
     read_alarms(&run);
     for (size_t i = 0; why == NULL && i < raft_log_count(log); i++) {
         const struct raft_entry entry = raft_log_entry(log, i);
         // etcd/file/members.c reads the changes of members. The v2 API has a store of its own.
         if (!entry.is_change && !message_get(entry.data, REQUEST_V2).has_bytes) {
-            *out_index = entry.index;
+            out->index = entry.index;
             why = execute_entry(&run, entry.data);
+        }
+        out->revision = why == NULL ? kv_revision(run.kv) : out->revision;
+        if (entry.index <= log->commit_index) {
+            out->committed_revision = out->revision;
         }
     }
     return why;

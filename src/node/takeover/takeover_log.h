@@ -28,12 +28,18 @@ struct takeover_state { // an imported database
     struct takeover_alarm *out_corrupt; // as etcd would list it afterwards
 };
 
+struct takeover_replay {
+    uint64_t index;              // of the last entry that was begun
+    uint64_t revision;           // after the last one that was executed
+    uint64_t committed_revision; // ... and that this member knew as committed
+};
+
 /*
- * Returns NULL, or why the entry *out_index cannot be executed; the text completes "the entry ...".
+ * Returns NULL, or why the entry out->index cannot be executed; the text completes "the entry ...".
  * The state is then incomplete.
  */
 const char *takeover_log_execute(const struct raft_log *log,
                                  const struct takeover_state *state,
-                                 uint64_t *out_index);
+                                 struct takeover_replay *out);
 
 #endif

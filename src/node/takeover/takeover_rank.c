@@ -5,6 +5,9 @@
 #include "node/takeover/takeover_rank.h"
 
 #include "engine/kv/records/import.h"
+#include "engine/kv/records/record.h"
+#include "engine/replica/inspect.h"
+#include "engine/replica/takeover_order.h"
 #include "node/datadir/inspect.h"
 #include "node/datadir/notes.h"
 #include "node/start/decision/facts.h"
@@ -37,10 +40,40 @@ void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_wh
                                         .term = log->has_run ? log->last_term : 0,
                                         .index = log->last_index,
                                         .current_term = log->current_term,
-                                        .is_whole = is_whole};
+                                        .is_whole = is_whole,
+                                        .refuted = takeover->rank.refuted};
     // No other member may seem to have the same data as an incomplete state.
     digest_add(&takeover->data,
                is_whole ? kv_import_digest_data(kv) : digest_words(own, 3));
+}
+
+/*
+ * Logs that end in the same term come from one leader, so the shorter is a prefix of the other.
+ * Otherwise a later leader may have overwritten all entries that were not committed.
+ */
+enum takeover_verdict takeover_rank_compare(struct takeover *takeover,
+                                            const struct files *files,
+                                            const struct replica *replica,
+                                            struct error *out_why)
+{
+    const struct takeover_order *order = replica_takeover_order(replica);
+    const struct wal_base *fetched = replica_received(replica);
+    uint64_t common_revision = order->heard[order->best].term == takeover->rank.term
+                                   ? takeover->replay.revision
+                                   : takeover->replay.committed_revision;
+    enum takeover_verdict verdict = VERDICT_UNREADABLE;
+    struct snapshot_reader best;
+    if (snapshot_reader_open(&best, files, fetched->slot, KV_RECORD_NEWEST) == WAL_OK) {
+        verdict =
+            takeover_compare(replica_state(replica), &best, common_revision, out_why);
+    } else {
+        (void)error_set(out_why, "%s", best.error);
+    }
+    snapshot_reader_close(&best);
+    if (verdict == VERDICT_DIFFERS) {
+        takeover->rank.refuted = fetched->origin.high;
+    }
+    return verdict;
 }
 
 /*

@@ -9,6 +9,9 @@
 
 #include "base/fs/files.h"
 #include "node/takeover/takeover.h"
+#include "node/takeover/takeover_compare.h"
+
+struct replica;
 
 /* Sets the rank and the digest of the data. */
 void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_whole);
@@ -17,6 +20,15 @@ void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_wh
 void takeover_rank_take_facts(const struct takeover *takeover,
                               const struct files *files,
                               bool *facts);
+
+/*
+ * Compares the replica's state with the snapshot that it has fetched.
+ * If they differ, the own rank says so from now on, and etcd's files must be imported again.
+ */
+enum takeover_verdict takeover_rank_compare(struct takeover *takeover,
+                                            const struct files *files,
+                                            const struct replica *replica,
+                                            struct error *out_why);
 
 /* The note of a directory that has this state, or that has fetched a peer's instead. */
 struct error takeover_rank_format_note(const struct takeover *takeover, bool is_fetched);

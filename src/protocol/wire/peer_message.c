@@ -14,7 +14,7 @@
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
  *   SNAPSHOT_PART  from to cluster_id(2) slot offset file_bytes data
  *   REPORT   from to cluster_id(2) slot state(2) bytes_max is_for_disk
- *   RANK     from to origin(2) group term index current_term is_whole
+ *   RANK     from to origin(2) group term index current_term is_whole [refuted, unless it is 0]
  *
  *   An id or a digest is two integers (high low), a ballot three (epoch round node);
  *   payload, batch and data are bin, all else are integers; each form is the shortest. The array's
@@ -85,7 +85,7 @@ static const struct field RENEWED[] = {
 
 static const struct field RANK[] = {
     INDEX(from), INDEX(to), PAIR(origin), U64(group), U64(term), U64(index),
-    U64(current_term), FLAG(is_whole),
+    U64(current_term), FLAG(is_whole), U64(refuted),
 };
 
 #undef OWNER
@@ -266,10 +266,18 @@ void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed
     pack_fields(out, WIRE_RENEWED, RENEWED_FIELDS, renewed, &renewed->result);
 }
 
+/* Release 0.10.0 has no field `refuted`, and ignores a rank with it. */
+static struct fields rank_fields(bool has_refuted)
+{
+    struct fields fields = RANK_FIELDS;
+    fields.count -= !has_refuted;
+    return fields;
+}
+
 /* In a takeover from etcd, founders exchange the positions of their logs to find the best one. */
 void wire_pack_rank(struct cs_buffer *out, const struct wire_rank *rank)
 {
-    pack_fields(out, WIRE_RANK, RANK_FIELDS, rank, NULL);
+    pack_fields(out, WIRE_RANK, rank_fields(rank->refuted != 0), rank, NULL);
 }
 
 void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_ask *ask)
@@ -459,6 +467,15 @@ unpack_fields(struct reader *reader, size_t left, struct fields fields, void *ou
 }
 
 static enum wire_status
+unpack_rank(struct reader *reader, size_t left, struct wire_rank *rank)
+{
+    bool has_refuted = left == RANK_FIELDS.count;
+    rank->refuted = 0;
+    enum wire_status status = unpack_fields(reader, left, rank_fields(has_refuted), rank);
+    return has_refuted && rank->refuted == 0 ? WIRE_MALFORMED : status;
+}
+
+static enum wire_status
 unpack_snapshot_part(struct reader *reader, size_t left, struct wire_snapshot_part *part)
 {
     if (left != SNAPSHOT_PART_FIELDS.count + 1) {
@@ -504,7 +521,7 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
         return unpack_snapshot_part(reader, left, &frame->snapshot_part);
     case WIRE_RANK:
         frame->kind = WIRE_RANK;
-        return unpack_fields(reader, left, RANK_FIELDS, &frame->rank);
+        return unpack_rank(reader, left, &frame->rank);
     case WIRE_REPORT:
         frame->kind = WIRE_REPORT;
         return unpack_fields(reader, left, REPORT_FIELDS, &frame->report);

@@ -146,6 +146,7 @@ struct wire_rank {
     uint64_t index;
     uint64_t current_term;
     uint32_t is_whole; // 1: it has executed all entries
+    uint64_t refuted;  // origin.high of a state that its data contradicts; 0: none
 };
 
 struct wire_frame {

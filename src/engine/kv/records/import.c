@@ -79,3 +79,8 @@ struct cs_digest kv_import_digest_data(struct kv *kv)
     kv->compacted_revisions = compacted_revisions;
     return digest;
 }
+
+struct cs_digest kv_import_digest_accounts(const struct kv *kv)
+{
+    return kv->accounts.sum;
+}

@@ -38,5 +38,7 @@ struct cs_digest kv_import_digest(const struct kv *kv);
 void kv_import_align(struct kv *kv, uint64_t time_ms);
 /* A digest of the state without its compaction mark and its tombstones. It changes nothing. */
 struct cs_digest kv_import_digest_data(struct kv *kv);
+/* The sum of accounts_digest_record() over its accounts and roles. */
+struct cs_digest kv_import_digest_accounts(const struct kv *kv);
 
 #endif

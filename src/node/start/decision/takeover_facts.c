@@ -35,6 +35,12 @@ static const struct wire_rank *find_best(const struct wire_rank *all, uint32_t h
     return best;
 }
 
+/* True if a founder has compared its data with the best state, and one of them is corrupt. */
+static bool refutes(const struct wire_rank *rank, const struct wire_rank *best)
+{
+    return rank->refuted != 0 && rank->refuted == best->origin.high;
+}
+
 /*
  * True if the founders differ by more than a lagging log explains, so that taking the best one's
  * state could destroy data. Its term is credible only if half of the founders have reached it.
@@ -52,7 +58,7 @@ has_conflict(const struct wire_rank *all, uint32_t count, const struct wire_rank
         // A directory that a restore has forgotten has the same cluster id, and a term of its own.
         bool may_differ = rank->term > 0 && 2 * electors >= count &&
                           (is_newer(best, rank) || !rank->is_whole);
-        if (rank->group != best->group ||
+        if (rank->group != best->group || refutes(rank, best) ||
             (rank->origin.high != best->origin.high && !may_differ)) {
             return true;
         }
@@ -126,6 +132,20 @@ static void describe_import(const struct replica *replica,
                                   : "");
 }
 
+/* Any member may be the corrupt one, so all nodes name both sides. */
+static void describe_refusals(struct takeover_facts *takeover,
+                              const struct replica *replica)
+{
+    const struct wire_rank *ranks = replica_takeover_order(replica)->heard;
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (refutes(&ranks[member], &ranks[takeover->best])) {
+            error_add(&takeover->data, "; the data of %s contradicts that of %s",
+                      replica_name(replica, member),
+                      replica_name(replica, takeover->best));
+        }
+    }
+}
+
 /*
  * Classifies a peer: silent, forming with this node, waiting with etcd's data, empty, or in a
  * cluster already. Each case needs different advice.
@@ -190,6 +210,9 @@ void takeover_facts_hear(struct takeover_facts *takeover,
             member != core->member_index) {
             hear_peer(takeover, replica, member, facts);
         }
+    }
+    if (facts[RANKS_CONFLICT]) {
+        describe_refusals(takeover, replica);
     }
     facts[TAKEOVER_SPLIT] &= has_followed;
     facts[TAKEOVER_SILENT] = takeover->silent != 0;
