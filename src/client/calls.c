@@ -8,6 +8,7 @@
  *     sent     silence, a lost connection, or "unknown"     waiting if the request is repeatable,
  *                                                           otherwise done (OUTCOME_UNKNOWN)
  *     waiting  the nodes deny the credential                done
+ *     waiting  the endpoints lead to two clusters           done
  *     any      the deadline                                 done
  *
  * is_in_doubt: the response to one try of this write was lost, so the write may have been applied.
@@ -254,6 +255,25 @@ static bool is_certain_enough(const struct consens_future *future, uint64_t now_
            outcome_is_set(&call->outcome) && future->deadline_ms - now_ms < TRY_MS_MIN;
 }
 
+/* False: the call waits for the survey, or has ended. A status must show any cluster's node. */
+static bool passes_survey(struct calls *calls,
+                          struct consens_future *future,
+                          uint32_t link,
+                          uint64_t now_ms)
+{
+    uint32_t operation = request_op(future->request);
+    if (operation == OP_STATUS || operation == OP_MEMBERS) {
+        return true;
+    }
+    enum survey_verdict verdict =
+        survey_check(&calls->survey, &calls->links, link, failover_ms_of(calls, future),
+                     now_ms, &calls->scan_at_ms);
+    if (verdict == SURVEY_CONFLICT) {
+        complete_two_clusters(calls, future);
+    }
+    return verdict == SURVEY_SEND;
+}
+
 static void try_send(struct calls *calls, struct consens_future *future, uint64_t now_ms)
 {
     struct client_call *call = &future->call;
@@ -272,7 +292,8 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
         scan_by(calls, again_ms);
         return;
     }
-    if (!succession_admits(calls, future, index) || !future_mark_sent(future)) {
+    if (!passes_survey(calls, future, index, now_ms) ||
+        !succession_admits(calls, future, index) || !future_mark_sent(future)) {
         return; // the next scan drops it if it was cancelled
     }
     struct try_times times = tries_plan(future, failover_ms, now_ms);
@@ -562,6 +583,7 @@ void calls_receive(struct calls *calls,
     if (discovery_has_sent(response->id)) {
         calls->must_scan |=
             discovery_receive(&calls->discovery, &calls->links, link, response);
+        survey_note_response(&calls->survey, &calls->links, link, now_ms);
         return;
     }
     if (has_no_id && calls->links.items[link].batch_count > 0) {

@@ -9,12 +9,14 @@
 #include "client/batches.h"
 #include "client/discovery.h"
 #include "client/links.h"
+#include "client/survey.h"
 #include "client/tries.h"
 
 struct calls {
     struct consens_client *client;
     struct links links;
     struct discovery discovery;
+    struct survey survey;
     struct tries tries;
     struct future_queue active;    // by call.links, the oldest first
     struct future_queue completed; // by call.links: not yet published

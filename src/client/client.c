@@ -142,6 +142,7 @@ bool client_serve(struct consens_client *client, uint64_t now_ms)
                      now_ms);
     calls_scan(calls, now_ms);
     discovery_run(&calls->discovery, &calls->links, now_ms);
+    survey_ask_late(&calls->links, now_ms);
     return client_run_callbacks(client);
 }
 

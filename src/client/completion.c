@@ -184,6 +184,16 @@ void complete_waiting_for_session(struct calls *calls, const struct outcome *ref
     }
 }
 
+void complete_two_clusters(struct calls *calls, struct consens_future *future)
+{
+    struct outcome refusal = outcome_of(CONSENS_TWO_CLUSTERS, CONSENS_APPLIED_NO,
+                                        calls->survey.conflict.text, NULL);
+    if (future == calls->opener && calls->tries.session_count == 0) {
+        complete_waiting_for_session(calls, &refusal);
+    }
+    complete_refused(calls, future, &refusal);
+}
+
 void complete_closed(struct calls *calls, struct consens_future *future)
 {
     const struct client_call *call = &future->call;

@@ -38,6 +38,8 @@ void complete_denied(struct calls *calls, struct consens_future *future);
 void complete_at_deadline(struct calls *calls, struct consens_future *future);
 /* No session can be opened: completes all calls that wait for one. */
 void complete_waiting_for_session(struct calls *calls, const struct outcome *refusal);
+/* Ends a call with the conflict that the survey has found. */
+void complete_two_clusters(struct calls *calls, struct consens_future *future);
 void complete_closed(struct calls *calls, struct consens_future *future);
 
 #endif

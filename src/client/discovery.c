@@ -215,6 +215,7 @@ static void note_identity(struct links *links,
     if (report != NULL && report->cluster != 0) {
         identity->cluster = report->cluster;
         identity->is_restored = report->is_restored;
+        identity->is_ready = report->is_ready;
     }
     identity->is_starting = status == CS_OK && identity->cluster == 0;
     if (links->cluster == 0 && response->id == IDENTITY_ID) {
@@ -232,10 +233,17 @@ bool discovery_receive(struct discovery *discovery,
     bool has_report = response->result.status == CS_OK &&
                       endpoints_report_unpack(response->result.value, &report);
     note_identity(links, link, response, has_report ? &report : NULL);
+    bool is_learned = links_is_learned(links, index);
+    struct endpoints members = {0};
+    if (has_report) {
+        discovery_list(&report, &links->credential, is_loopback(link), &members);
+    }
+    if (!is_learned) {
+        links_note_members(links, index, report.cluster, &members);
+    }
     if (response->id == IDENTITY_ID) {
         return true;
     }
-    bool is_learned = links_is_learned(links, index);
     bool is_revisited = link->report.is_revisited;
     link->report.is_revisited = false;
     link->report.asked_ms = 0;
@@ -265,9 +273,7 @@ bool discovery_receive(struct discovery *discovery,
     bool is_news = report.generation > discovery->generation;
     if (report.generation >= discovery->generation) {
         discovery->generation = report.generation;
-        struct endpoints learned = {0};
-        discovery_list(&report, &links->credential, is_loopback(link), &learned);
-        links_learn(links, &learned);
+        links_learn(links, &members);
     }
     return !was_member || is_news || links->address_count != address_count;
 }

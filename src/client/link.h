@@ -54,11 +54,13 @@ struct link_health {    // of the link's node; see holds.h
 struct link_identity { // the cluster at the other end of a connection
     uint64_t cluster;  // 0: not known
     bool is_restored;  // it began with a backup
+    bool is_ready;     // the node had a quorum when it last responded
     bool is_withheld;  // the node refuses a new client's credential
     bool is_starting;  // the node has responded, but has no cluster or no state yet
     bool is_asked;     // and the response is outstanding
     bool has_responded;
     uint64_t asked_ms;
+    uint64_t responded_ms;
 };
 
 struct link_report {     // the responses to `endpoints` on this connection (discovery.h)
@@ -67,6 +69,7 @@ struct link_report {     // the responses to `endpoints` on this connection (dis
     bool is_revisited;   // the next response may bring the client back to this link
     bool is_member;      // of the client's cluster
     bool is_confirmed;   // it is the node at its URL, or of that node's cluster
+    bool is_surveyed;    // survey.h wants to know its cluster
     const char *refusal; // why the link must be closed; NULL: no reason
     struct link_identity identity;
 };
@@ -84,6 +87,7 @@ struct link {
         is_monitor_quiet; // the last poll() saw no event: link_poll() can be skipped once
     struct link_health health;
     struct link_report report;
+    uint64_t listed_in;       // the cluster that has named it as a member; 0: none
     const char *error;        // the reason for the last failure; "": none
     const char *last_refusal; // of an earlier connection's report; NULL: none
     enum link_denial denial;

@@ -323,6 +323,36 @@ static bool is_former(const struct links *links, uint32_t index)
     return links->names[endpoint_index_of(links, index)].is_former;
 }
 
+bool links_has_several_given(const struct links *links)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < links->names[0].count; i++) {
+        count += links->items[i].address[0] != '\0' ? 1 : 0;
+    }
+    // The addresses of a URL are those of one node.
+    return links->given_name_count > 1 ||
+           (count > 1 && links->names[0].endpoint.locate == NULL);
+}
+
+static bool is_among(const struct link *link, const struct endpoints *members)
+{
+    return endpoints_has(members, link->address) ||
+           endpoints_has(members, link->endpoint);
+}
+
+void links_note_members(struct links *links,
+                        uint32_t index,
+                        uint64_t cluster,
+                        const struct endpoints *members)
+{
+    if (!is_among(&links->items[index], members)) {
+        return;
+    }
+    for (uint32_t i = 0; i < links->given_count; i++) {
+        links->items[i].listed_in = is_among(&links->items[i], members) ? cluster : 0;
+    }
+}
+
 const struct node_tags *links_awaited_tags(const struct links *links, uint32_t index)
 {
     const struct link *link = &links->items[index];
@@ -384,7 +414,9 @@ identify(struct links *links, uint32_t index, uint64_t now_ms, uint64_t *again_m
         links_ask_identity(&links->items[index], now_ms);
     }
     *again_ms = smaller(*again_ms, identity->asked_ms + pause_ms);
-    return links->cluster == 0 || identity->is_withheld;
+    return identity->is_withheld ||
+           (links->cluster == 0 &&
+            (identity->has_responded || !links_has_several_given(links)));
 }
 
 /* Until when a link that is not usable yet has precedence over the later ones; 0: it has none. */
@@ -575,8 +607,8 @@ void links_add_errors(const struct links *links, struct error *message)
                       link->last_refusal != NULL ? link->last_refusal
                                                  : "it has not responded");
             separator = "; ";
-        } else if (is_usable(links, i) && links->cluster != 0 &&
-                   link->report.identity.cluster == 0) {
+        } else if (is_usable(links, i) && link->report.identity.cluster == 0 &&
+                   (links->cluster != 0 || links_has_several_given(links))) {
             error_add(message, "%s%s: it has not named its cluster, and may be starting",
                       separator, link->address);
             separator = "; ";

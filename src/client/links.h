@@ -3,7 +3,8 @@
  * The endpoints that the caller gave come first, and the learned ones (discovery.h) follow.
  *
  * Each connection is asked for its cluster. Once the client knows one, a connection carries no call
- * before its response. Until then, calls follow the question at once, which saves a round trip.
+ * before its response. With a single address, the first calls follow the question at once, which
+ * saves a round trip.
  *
  * Thread: the client's I/O thread, once it has started.
  */
@@ -72,6 +73,15 @@ static inline bool links_is_learned(const struct links *links, uint32_t index)
 {
     return index >= links->given_count;
 }
+
+/* True if more than one endpoint was given, or a name with more than one address. */
+bool links_has_several_given(const struct links *links);
+/* Notes the given links that a node of this cluster lists as members, if it lists its own link too:
+ * otherwise its addresses may mean something else on this machine. */
+void links_note_members(struct links *links,
+                        uint32_t index,
+                        uint64_t cluster,
+                        const struct endpoints *members);
 
 /* NULL, unless the link is connected to a port that a URL led to, and whose node has yet to show
  * one of these tags. It carries no call until then. */

@@ -239,9 +239,8 @@ static void a_cluster_that_forms_during_the_first_call_is_asked_again(void **sta
     struct client_hand *hand = *state;
     reconnect(hand);
     consens_future_t *future = client_hand_send(hand, consens_request_get("k", 1));
-    assert_int_equal(client_hand_take(hand, 0).ticket, IDENTITY_ID);
+    name_cluster(hand, 0);
     struct request get = client_hand_take(hand, 0);
-    report(hand, (struct endpoints_report){0});
     client_hand_say(hand, 0, &get, CS_NOT_FOUND);
     assert_end(future, CONSENS_NOT_FOUND);
     name_cluster(hand, NEW);

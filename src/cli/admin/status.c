@@ -365,6 +365,20 @@ static int print(const struct remote *remote,
     return console_flush(code);
 }
 
+/* libconsens lets only the requests for the status pass if the endpoints lead to two clusters. */
+static int check_one_cluster(consens_client_t *client, uint32_t timeout_ms)
+{
+    consens_future_t *future =
+        remote_send_timed(client, remote_request(OP_ENDPOINTS, NULL), timeout_ms);
+    const struct consens_answer *answer = consens_future_get(future);
+    const bool is_one = answer->code != CONSENS_TWO_CLUSTERS;
+    if (!is_one) {
+        log_message("consens status: %s: %s", answer->word, answer->detail);
+    }
+    consens_future_destroy(&future);
+    return is_one ? CLI_OK : CLI_NOT_APPLIED;
+}
+
 /* A terminal's table is requested with the same client, so that it is from the same node. */
 static int show_native(const struct remote *remote, uint32_t timeout_ms)
 {
@@ -380,6 +394,7 @@ static int show_native(const struct remote *remote, uint32_t timeout_ms)
         code = remote_check(remote, answer);
         code = code == CLI_OK ? print(remote, (struct source){.client = client}, answer)
                               : code;
+        code = code == CLI_OK ? check_one_cluster(client, timeout_ms) : code;
         consens_future_destroy(&future);
         consens_client_destroy(&client);
     }
@@ -420,7 +435,7 @@ static int show_url(const struct remote *remote, struct etcd_url *url)
                                           .value_bytes = view_of_text(text).bytes};
     code = code == CLI_OK ? print(remote, (struct source){.url = url}, &answer) : code;
     free(text);
-    return code;
+    return code == CLI_OK && url->has_two_clusters ? CLI_NOT_APPLIED : code;
 }
 
 /* Tries the endpoints as client URLs first: a node started as etcd may have no native port. */

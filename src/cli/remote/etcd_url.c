@@ -23,6 +23,10 @@
 enum {
     PATIENCE_MS = 10 * 1000,
     HEAD_START_MS = 250, // of a node before the next one, as in libconsens
+    // For the other nodes to name their clusters; the brief time applies once most of them agree.
+    COMPARE_MS = 500,
+    COMPARE_BRIEF_MS = 50,
+    CLUSTER_ID_BYTES = 24,
     POLL_MS = 1,
 };
 
@@ -255,6 +259,7 @@ struct observation { // the data of one endpoint's task
     enum fetch_outcome outcome;
     enum server server;
     bool has_alert;
+    char cluster_id[CLUSTER_ID_BYTES]; // "": not known
     struct error why;
 };
 
@@ -272,6 +277,19 @@ static bool is_from_etcd(struct etcd_url *url, const struct fetch_response *prob
     return has_version;
 }
 
+static void ask_cluster_id(struct observation *seen)
+{
+    struct fetch_response response;
+    struct error ignored = {};
+    seen->url.request.path = "/v3/cluster/member/list";
+    seen->url.request.body = "{}";
+    (void)fetch(&seen->url, &response, &ignored);
+    const char *id = json_string_value(
+        json_object_get(json_object_get(response.body, "header"), "cluster_id"));
+    (void)snprintf(seen->cluster_id, sizeof seen->cluster_id, "%s", id != NULL ? id : "");
+    json_decref(response.body);
+}
+
 /* Runs on a task's thread. The etcd port's error for /-/live has a gRPC code. */
 static void look(void *data)
 {
@@ -286,10 +304,23 @@ static void look(void *data)
                         seen->url.endpoints.items[seen->url.index].name);
     } else if (json_is_integer(json_object_get(response.body, "code"))) {
         seen->server = SERVER_ETCD_PORT;
+        if (seen->url.endpoints.count > 1) {
+            ask_cluster_id(seen);
+        }
     } else if (seen->outcome != FETCH_DOWN) {
         seen->server = SERVER_NATIVE_PORT;
     }
     json_decref(response.body);
+}
+
+/* Returns NULL while the task runs. */
+static const struct observation *take(struct task *task, const struct observation **seen)
+{
+    int error = 0;
+    if (*seen == NULL && task_take(task, &error)) {
+        *seen = task_data(task);
+    }
+    return *seen;
 }
 
 /*
@@ -303,12 +334,9 @@ await_node(struct task **tasks, uint32_t count, const struct observation **out_s
     for (;; (void)poll(NULL, 0, POLL_MS)) {
         bool is_pending = false;
         for (uint32_t i = 0; i < count; i++) {
-            int error = 0;
-            if (out_seen[i] == NULL && task_take(tasks[i], &error)) {
-                out_seen[i] = task_data(tasks[i]);
-            }
-            enum server server =
-                out_seen[i] != NULL ? out_seen[i]->server : SERVER_SILENT;
+            enum server server = take(tasks[i], &out_seen[i]) != NULL
+                                     ? out_seen[i]->server
+                                     : SERVER_SILENT;
             // For a native port, libconsens gives the head start.
             bool may_pass =
                 !is_pending || clock_now_ms() >= patient_until_ms ||
@@ -322,6 +350,49 @@ await_node(struct task **tasks, uint32_t count, const struct observation **out_s
             return count;
         }
     }
+}
+
+/* Returns a node of another cluster than that of `node`, or NULL. Like client/survey.h. */
+static const struct observation *find_stranger(const struct observation *node,
+                                               struct task **tasks,
+                                               const struct observation **seen)
+{
+    const uint32_t count = node->url.endpoints.count;
+    const uint64_t since_ms = clock_now_ms();
+    for (; node->cluster_id[0] != '\0'; (void)poll(NULL, 0, POLL_MS)) {
+        uint32_t agreed_count = 0;
+        bool is_pending = false;
+        for (uint32_t i = 0; i < count; i++) {
+            if (take(tasks[i], &seen[i]) == NULL) {
+                is_pending = true;
+            } else if (strcmp(seen[i]->cluster_id, node->cluster_id) == 0) {
+                agreed_count++;
+            } else if (seen[i]->cluster_id[0] != '\0') {
+                return seen[i];
+            }
+        }
+        if (!is_pending || clock_now_ms() - since_ms >=
+                               (2 * agreed_count > count ? COMPARE_BRIEF_MS : COMPARE_MS)) {
+            break;
+        }
+    }
+    return NULL;
+}
+
+/* Only `status` goes on after this error. */
+static int refuse_two_clusters(struct etcd_url *url,
+                               const struct observation *node,
+                               const struct observation *stranger)
+{
+    struct error why = {};
+    (void)error_set(&why,
+                    "two_clusters: the endpoints lead to different clusters: %s is in "
+                    "%s, and %s in %s. List the nodes of one cluster only",
+                    url->endpoints.items[node->url.index].name, node->cluster_id,
+                    url->endpoints.items[stranger->url.index].name, stranger->cluster_id);
+    url->has_two_clusters = true;
+    const int code = fail(url, CLI_NOT_APPLIED, &why);
+    return url->remote->operation == OP_STATUS ? CLI_OK : code;
 }
 
 /* No endpoint is a node of consens that responds. */
@@ -385,8 +456,13 @@ static int probe(struct etcd_url *url, bool is_meant)
         task_start(tasks[i]);
     }
     uint32_t index = await_node(tasks, count, seen);
-    int code = index < count ? select_node(url, seen, index, is_meant)
+    const struct observation *stranger =
+        index < count ? find_stranger(seen[index], tasks, seen) : NULL;
+    int code = stranger != NULL ? refuse_two_clusters(url, seen[index], stranger) : CLI_OK;
+    if (code == CLI_OK) {
+        code = index < count ? select_node(url, seen, index, is_meant)
                              : give_up(url, seen, is_meant);
+    }
     for (uint32_t i = 0; i < count; i++) {
         task_destroy(&tasks[i]);
     }

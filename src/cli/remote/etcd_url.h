@@ -30,6 +30,7 @@ struct etcd_url {
     struct endpoints endpoints;
     uint32_t index;  // of the endpoint in use
     bool only_reads; // it is from etcd_url_find(), so no outcome is unknown
+    bool has_two_clusters; // the error was printed, but `status` goes on
     struct fetch_request request;
     struct account_text account;
     char token[TOKEN_TEXT_BYTES + FETCH_LOGIN_BYTES];

@@ -1,5 +1,7 @@
 #include "cli/remote/url.h"
 
+#include "base/clock.h"
+#include "base/extremes.h"
 #include "config/members.h"
 #include "protocol/wire/in_json.h"
 
@@ -10,6 +12,7 @@
 
 enum {
     ADVICE_BYTES = ADDRESS_TEXT_BYTES + 16,
+    COMPARE_MS = 100, // for a name's further addresses, once one has responded
     GRPC_INVALID_ARGUMENT = 3, // the etcd port's errors have gRPC's codes
     GRPC_NOT_FOUND = 5,
 };
@@ -258,13 +261,15 @@ void url_take_response(const struct endpoint *endpoint,
 /* ---- the request ------------------------------------------------------------------- */
 
 /* The client's threads block SIGPIPE. */
-static void
-ask(const struct endpoint *endpoint, const struct address *address, struct host *out_host)
+static void ask(const struct endpoint *endpoint,
+                const struct address *address,
+                uint32_t patience_ms,
+                struct host *out_host)
 {
     const struct fetch_request request = {.address = *address,
                                           .url = endpoint->name,
                                           .path = "/-/live",
-                                          .patience_ms = FETCH_PATIENCE_MS,
+                                          .patience_ms = patience_ms,
                                           .is_https = url_is_https(endpoint)};
     struct fetch_response response;
     struct error reason = {0};
@@ -294,6 +299,39 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
     json_decref(response.body);
 }
 
+/*
+ * Refuses a name whose later addresses lead to another cluster than the one at `reached`, because
+ * name servers vary the order. Addresses of the other IP version lead to the same nodes, or nowhere.
+ */
+static void compare_later(const struct endpoint *endpoint,
+                          const struct host *resolved,
+                          uint32_t index,
+                          const struct address *reached,
+                          struct host *host)
+{
+    const uint64_t until_ms = clock_now_ms() + COMPARE_MS;
+    for (uint32_t i = index + 1; i < resolved->count && host->tags.cluster != 0; i++) {
+        struct address address;
+        struct host other;
+        struct error ignored = {};
+        const uint64_t left_ms = minus(until_ms, clock_now_ms());
+        if (left_ms == 0 ||
+            !address_read("tcp://", resolved->addresses[i], &address, &ignored) ||
+            address_is_ipv6(&address) != address_is_ipv6(reached)) {
+            continue;
+        }
+        ask(endpoint, &address, (uint32_t)left_ms, &other);
+        if (other.tags.cluster != 0 && other.tags.cluster != host->tags.cluster) {
+            *host = (struct host){};
+            refuse(host,
+                   "its addresses %s and %s lead to different clusters, which could "
+                   "grant the same lock; use a name for the nodes of one cluster only",
+                   resolved->addresses[index] + strlen("tcp://"),
+                   resolved->addresses[i] + strlen("tcp://"));
+        }
+    }
+}
+
 /* The first address at which a node responds decides. */
 static void locate(const struct endpoint *endpoint, struct host *host)
 {
@@ -305,8 +343,9 @@ static void locate(const struct endpoint *endpoint, struct host *host)
         if (!address_read("tcp://", resolved.addresses[i], &address, &ignored)) {
             continue;
         }
-        ask(endpoint, &address, host);
+        ask(endpoint, &address, FETCH_PATIENCE_MS, host);
         if (!host->is_down) {
+            compare_later(endpoint, &resolved, i, &address, host);
             return;
         }
     }

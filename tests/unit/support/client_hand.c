@@ -44,6 +44,7 @@ int client_hand_open(void **state)
     hand->client = client;
     hand->calls = calls_new(client, &endpoints);
     assert_non_null(hand->calls);
+    hand->calls->survey.cluster = CLIENT_HAND_CLUSTER;
     client->calls = hand->calls;
     client->thread = pthread_self();
     for (uint32_t node = 0; node < CLIENT_HAND_NODES; node++) {
