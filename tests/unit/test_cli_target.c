@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -37,6 +39,8 @@ static int write_files(void **state)
     for (size_t i = 0; i < sizeof NAMES / sizeof *NAMES; i++) {
         set_variable(NAMES[i], NULL);
     }
+    set_variable("CONSENS_SYSCONFDIR", "."); // not the machine's
+    (void)unlink("consens.cfg");
     scratch_write("secret", LINE("01") "\n" LINE("02") "\n");
     scratch_write("token", TOKEN("06") "\n");
     scratch_write("empty", "");
@@ -165,6 +169,59 @@ static void a_mixed_cluster_is_secure_only_at_client_secure(void **state)
     assert_int_equal(target.credential.key_count, 0);
 }
 
+static void the_system_file_counts_if_nothing_else_names_the_nodes(void **state)
+{
+    (void)state;
+    find((struct target_options){});
+    assert_string_equal(target.endpoints.items[0].name, CONSENS_DEFAULT_ENDPOINT);
+    scratch_write("consens.cfg", "cluster\n    secret = secret\n" NODES(""));
+    find((struct target_options){});
+    assert_int_equal(target.endpoints.count, 2);
+    assert_root(0, 1);
+    find((struct target_options){.endpoints = "tcp://127.0.0.1:5"});
+    assert_int_equal(target.credential.key_count, 0);
+    set_variable("CONSENS_NODES", "n1=127.0.0.1:5");
+    find((struct target_options){});
+    set_variable("CONSENS_NODES", NULL);
+    assert_string_equal(target.endpoints.items[0].name, "tcp://127.0.0.1:20005");
+    assert_int_equal(target.credential.key_count, 0);
+}
+
+static int try_defaults(void)
+{
+    return target_find("test", &(struct target_options){}, &target);
+}
+
+static void an_unusable_system_file_never_leads_to_the_default_node(void **state)
+{
+    (void)state;
+    assert_int_equal(symlink("missing", "consens.cfg"), 0);
+    assert_int_equal(try_defaults(), CLI_USAGE);
+    assert_int_equal(unlink("consens.cfg"), 0);
+    scratch_write("consens.cfg", "cluster\n    nonsense = 1\n");
+    assert_int_equal(try_defaults(), CLI_USAGE);
+    scratch_write("consens.cfg", "cluster\n    secret = lost\n" NODES(""));
+    assert_int_equal(try_defaults(), CLI_DENIED);
+    find((struct target_options){.token_file = "token"}); // it needs no secret
+    assert_int_equal(target.endpoints.count, 2);
+}
+
+static void the_system_file_does_not_count_if_another_cluster_may_be_meant(void **state)
+{
+    (void)state;
+    scratch_write("consens.cfg", "cluster\n" NODES(""));
+    set_variable("CONSENS_ENDPOINT", "tcp://127.0.0.1:5");
+    assert_int_equal(try_defaults(), CLI_USAGE);
+    set_variable("CONSENS_ENDPOINT", NULL);
+    assert_int_equal(mkdir("consens-dev", 0700), 0);
+    scratch_write("consens-dev/consens.cfg", "");
+    assert_int_equal(try_defaults(), CLI_USAGE);
+    scratch_write("consens.cfg", // both files lead to the default node
+                  "cluster\n    node\n        n\n            http = 127.0.0.1:3000\n");
+    assert_int_equal(try_defaults(), CLI_OK);
+    assert_int_equal(unlink("consens-dev/consens.cfg"), 0);
+}
+
 /* No row reaches a node. */
 static void a_credential_that_cannot_be_used_is_explained(void **state)
 {
@@ -239,6 +296,9 @@ int main(void)
                                write_files),
         cmocka_unit_test_setup(an_empty_variable_does_not_make_a_command_root,
                                write_files),
+        cmocka_unit_test_setup(the_system_file_counts_if_nothing_else_names_the_nodes, write_files),
+        cmocka_unit_test_setup(an_unusable_system_file_never_leads_to_the_default_node, write_files),
+        cmocka_unit_test_setup(the_system_file_does_not_count_if_another_cluster_may_be_meant, write_files),
         cmocka_unit_test_setup(files_may_have_a_byte_order_mark, write_files),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

@@ -3,7 +3,6 @@
 
 #include <unistd.h>
 
-#define DEV_FILE "./consens-dev/consens.cfg"
 #define OTHER_NODES                                                                      \
     "Only that default endpoint was tried, and other nodes may be up. Name them with "   \
     "--endpoints or CONSENS_ENDPOINTS, or name a cluster's file with --config or "       \
@@ -11,11 +10,5 @@
 
 const char *advice_for_default_endpoint(void)
 {
-    bool has_package = access(PACKAGE_FILE, F_OK) == 0;
-    if (access(DEV_FILE, F_OK) == 0) {
-        return has_package ? OTHER_NODES ": try --config " DEV_FILE
-                                         " or --config " PACKAGE_FILE
-                           : OTHER_NODES ": try --config " DEV_FILE;
-    }
-    return has_package ? OTHER_NODES ": try --config " PACKAGE_FILE : OTHER_NODES;
+    return access(DEV_FILE, F_OK) == 0 ? OTHER_NODES ": try --config " DEV_FILE : OTHER_NODES;
 }

@@ -7,7 +7,10 @@
 #ifndef CONSENS_CLI_REMOTE_ADVICE_H
 #define CONSENS_CLI_REMOTE_ADVICE_H
 
-#define PACKAGE_FILE "/etc/consens/consens.cfg"
+#define SYSTEM_DIRECTORY "/etc/consens"
+#define SYSTEM_FILE_NAME "consens.cfg"
+#define PACKAGE_FILE SYSTEM_DIRECTORY "/" SYSTEM_FILE_NAME
+#define DEV_FILE "./consens-dev/consens.cfg"
 
 #define ADVICE_NO_CREDENTIAL                                                             \
     "Pass a token with --token-file or CONSENS_TOKEN, a user with --user or "            \
@@ -20,11 +23,11 @@
     "An encrypted port also needs --secret or CONSENS_SECRET"
 #define ADVICE_SECRET                                                                    \
     "The secret file comes from --secret, CONSENS_SECRET, or the file in --config or "   \
-    "CONSENS_CONFIG"
+    "CONSENS_CONFIG, by default " PACKAGE_FILE
 
 /*
- * For a failure of the default endpoint. It suggests the usual configuration files that exist.
- * Commands never read them unasked, because they may describe another cluster.
+ * For a failure of the default endpoint. It suggests the file of `consens dev` if that exists.
+ * Commands never read it unasked, because a trial must not stand in for a real cluster.
  */
 const char *advice_for_default_endpoint(void);
 

@@ -40,7 +40,7 @@ static const struct row ROWS[] = {
     OWN_VALUE("config", "FILE", target.config, TAKES_NOTHING,
               "take the endpoints from a configuration file (or\n"
               "CONSENS_CONFIG). Default: the nodes in CONSENS_NODES,\n"
-              "or tcp://127.0.0.1:23000"),
+              "/etc/consens/consens.cfg, or tcp://127.0.0.1:23000"),
     OWN_VALUE("secret", "FILE", target.secret, TAKES_NOTHING,
               "without a token, act as root with this secret (or\n"
               "CONSENS_SECRET)"),

@@ -4,7 +4,15 @@
  */
 #include "cli/remote/sources.h"
 
+#include "base/fs/files.h"
 #include "base/log.h"
+#include "cli/remote/advice.h"
+#include "config/variables.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 /* Either of --endpoints and --config hides both variables, which may name another cluster. */
 void sources_read(const struct target_options *options, struct sources *out)
@@ -37,6 +45,41 @@ bool sources_check_filled(const struct target_options *options, struct error *ou
                                      out_error) &&
             environment_check_filled(environ, "CONSENS_CONFIG", "use the default node",
                                      out_error));
+}
+
+static bool names_nodes(const struct sources *sources)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *client = environment_read("CONSENS_CLIENT", text);
+    return sources->endpoints != NULL || sources->config != NULL ||
+           (client != NULL && client[0] != '/') || // a script may keep the program there
+           environment_read("CONSENS_NODES", text) != NULL ||
+           environment_read("CONSENS_HTTP", text) != NULL;
+}
+
+/* A dangling link or a closed directory may hide a cluster's file, so only a missing name counts. */
+bool sources_add_system_file(struct sources *sources, struct error *out_error)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *directory = environment_read("CONSENS_SYSCONFDIR", text);
+    char *path = sources->system_file;
+    struct stat status;
+    (void)snprintf(path, sizeof sources->system_file, "%s/" SYSTEM_FILE_NAME,
+                   directory != NULL ? directory : SYSTEM_DIRECTORY);
+    if (names_nodes(sources) ||
+        (lstat(path, &status) != 0 && (errno == ENOENT || errno == ENOTDIR))) {
+        return true;
+    }
+    sources->config = path;
+    if (access(path, R_OK) != 0) {
+        const int error = errno;
+        return error_set(out_error,
+                         "cannot read %s, which names this machine's cluster: %s. %s "
+                         "the nodes with --endpoints or CONSENS_ENDPOINTS",
+                         path, files_strerror(error).text,
+                         error == EACCES ? "Try sudo, or name" : "Correct that, or name");
+    }
+    return variables_check_default_node(environ, out_error);
 }
 
 /*

@@ -164,7 +164,8 @@ int target_load_secrets(const char *command,
         "the secret is missing; pass --config FILE or --secret FILE, or set "
         "CONSENS_SECRET"};
     sources_read(options, &sources);
-    if ((sources.config == NULL && sources.secret == NULL) ||
+    if ((sources.secret == NULL && !sources_add_system_file(&sources, &error)) ||
+        (sources.config == NULL && sources.secret == NULL) ||
         !sources_load_settings(&sources, &settings, &error)) {
         return console_fail(command, CLI_USAGE, &error);
     }
@@ -352,6 +353,17 @@ static bool read_named_endpoints(const struct sources *sources,
                                 out_error);
 }
 
+/* The commands that follow `make run` must not act on the real cluster of this machine. */
+static bool check_no_trial(const struct sources *sources, struct error *out_error)
+{
+    return !sources_has_system_file(sources) || access(DEV_FILE, F_OK) != 0 ||
+           error_set(out_error,
+                     "two clusters may be meant: this directory's trial cluster, and this "
+                     "machine's. Pass --config " DEV_FILE " or --config %s, or set "
+                     "CONSENS_CONFIG to one of these files",
+                     sources->config);
+}
+
 static bool read_own_endpoints(const struct sources *sources,
                                bool needs_credential,
                                struct settings *out_settings,
@@ -364,7 +376,8 @@ static bool read_own_endpoints(const struct sources *sources,
             : !sources_load_variables(sources, out_settings, out_error)) {
         return false;
     }
-    if (!out_settings->is_file_cluster && sources->config != NULL) {
+    const bool is_named = sources->config != NULL && !sources_has_system_file(sources);
+    if (!out_settings->is_file_cluster && is_named) {
         return error_set(out_error,
                          "%s lists no nodes; pass their URLs with "
                          "--endpoints http://HOST:PORT,... or in CONSENS_ENDPOINTS",
@@ -383,12 +396,14 @@ static bool read_own_endpoints(const struct sources *sources,
                          sources->config != NULL ? sources->config : "the environment");
     }
     bool is_parsed = endpoints_parse(list, out_endpoints, out_error);
-    if (sources->config == NULL && strcmp(list, CONSENS_DEFAULT_ENDPOINT ",") == 0) {
+    if (!is_named && strcmp(list, CONSENS_DEFAULT_ENDPOINT ",") == 0) {
         out_endpoints->items[0].advice = advice_for_default_endpoint();
-        return out_settings->is_from_variables ||
-               variables_check_default_node(environ, out_error);
+        return (settings_security(out_settings) == SETTINGS_OPEN ||
+                check_no_trial(sources, out_error)) &&
+               (out_settings->is_from_variables ||
+                variables_check_default_node(environ, out_error));
     }
-    return is_parsed;
+    return is_parsed && check_no_trial(sources, out_error);
 }
 
 static int
@@ -397,7 +412,8 @@ find(const struct target_options *options, struct target *target, struct error *
     struct sources sources = {0};
     struct settings settings = {0};
     sources_read(options, &sources);
-    if (!sources_check_filled(options, out_error)) {
+    if (!sources_check_filled(options, out_error) ||
+        !sources_add_system_file(&sources, out_error)) {
         return CLI_USAGE;
     }
     bool is_found =

@@ -1,7 +1,8 @@
 /*
  * target.h - finds the cluster that a command talks to, and the credential that it uses.
  *
- *   endpoints    --endpoints, --config, CONSENS_ENDPOINTS, CONSENS_CONFIG, the server's variables
+ *   endpoints    --endpoints, --config, CONSENS_ENDPOINTS, CONSENS_CONFIG, the server's variables,
+ *                /etc/consens/consens.cfg, the default node
  *   credential   --token-file or --user, CONSENS_TOKEN or CONSENS_USER, root by the secret, none
  *   secret       --secret, CONSENS_SECRET, that of the configuration file
  *

@@ -69,7 +69,15 @@ is 'a named endpoint needs no such advice' 0 "$(run '' get k --endpoints tcp://1
 mkdir consens-dev && { printf 'cluster\n    node\n' && node_entry n1 4000; } >consens-dev/consens.cfg
 like 'the file is suggested, not used' '^4  .*try --config ./consens-dev/consens.cfg' "$(run '' get k --timeout 300ms)"
 is 'and leads to its node' '0 named ' "$(run '' get k --config ./consens-dev/consens.cfg)"
-like "so is the package's" '--config /etc/consens/consens.cfg' "$(unshare --mount sh -c \
-    'mount -t tmpfs none /etc && mkdir /etc/consens && touch /etc/consens/consens.cfg && exec "$@"' - "$consens" get k --timeout 300ms 2>&1)"
+
+# ---- the machine's file names a cluster, and a trial node has the default port
+mv consens-dev etc && start 0 CLUSTER= && until_true 30 all_ready
+install -m 755 "$consens" program && chmod 755 .
+with_etc() { unshare --mount sh -c 'mount -t tmpfs none /etc && cp -a etc /etc/consens && cd / && exec "$@"' - "$@" 2>&1; }
+is 'commands read /etc/consens' named "$(with_etc "$work/program" get k)"
+chmod 700 etc
+like '... and a user who cannot gets no other node' '^consens get: cannot read /etc/consens/consens.cfg.*Try sudo' \
+    "$(with_etc setpriv --reuid 65534 --regid 65534 --clear-groups "$work/program" get k)"
+kill_nine 0
 like 'an empty list names its sources' '^2  .*--endpoints or CONSENS_ENDPOINTS' "$(run '' get k --endpoints ,)"
 like 'a URL without a port says which one it means' '^4  .*means 80.*3000' "$(run '' get k --endpoints http://localhost --timeout 1s)"
