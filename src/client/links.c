@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "config/members.h"
 #include "protocol/wire/client_request.h"
 
 #include <poll.h>
@@ -334,10 +335,16 @@ bool links_has_several_given(const struct links *links)
            (count > 1 && links->names[0].endpoint.locate == NULL);
 }
 
-static bool is_among(const struct link *link, const struct endpoints *members)
+/* A URL whose node is silent has no address yet, so its default client port stands for it. */
+static bool
+is_among(const struct links *links, uint32_t index, const struct endpoints *members)
 {
-    return endpoints_has(members, link->address) ||
-           endpoints_has(members, link->endpoint);
+    const struct endpoint *endpoint = &links->names[endpoint_index_of(links, index)].endpoint;
+    struct address client = endpoint->address;
+    char text[ADDRESS_NAMED_TEXT_BYTES];
+    client.port += endpoint->locate != NULL ? MEMBERS_CLIENT_STEP : 0;
+    address_format("tcp://", &client, text, sizeof text);
+    return endpoints_has(members, links->items[index].address) || endpoints_has(members, text);
 }
 
 void links_note_members(struct links *links,
@@ -345,11 +352,11 @@ void links_note_members(struct links *links,
                         uint64_t cluster,
                         const struct endpoints *members)
 {
-    if (!is_among(&links->items[index], members)) {
+    if (!is_among(links, index, members)) {
         return;
     }
     for (uint32_t i = 0; i < links->given_count; i++) {
-        links->items[i].listed_in = is_among(&links->items[i], members) ? cluster : 0;
+        links->items[i].listed_in = is_among(links, i, members) ? cluster : 0;
     }
 }
 
