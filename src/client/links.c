@@ -339,12 +339,14 @@ bool links_has_several_given(const struct links *links)
 static bool
 is_among(const struct links *links, uint32_t index, const struct endpoints *members)
 {
-    const struct endpoint *endpoint = &links->names[endpoint_index_of(links, index)].endpoint;
+    const struct endpoint *endpoint =
+        &links->names[endpoint_index_of(links, index)].endpoint;
     struct address client = endpoint->address;
     char text[ADDRESS_NAMED_TEXT_BYTES];
     client.port += endpoint->locate != NULL ? MEMBERS_CLIENT_STEP : 0;
     address_format("tcp://", &client, text, sizeof text);
-    return endpoints_has(members, links->items[index].address) || endpoints_has(members, text);
+    return endpoints_has(members, links->items[index].address) ||
+           endpoints_has(members, text);
 }
 
 void links_note_members(struct links *links,

@@ -59,12 +59,12 @@ const char *consens_code_word(enum consens_code code)
     if ((unsigned)code < CODE_COUNT) {
         return status_word(STATUSES[code]);
     }
-    return code == CONSENS_UNREACHABLE   ? "unreachable"
-           : code == CONSENS_CANCELLED   ? "cancelled"
-           : code == CONSENS_CLOSED      ? "closed"
-           : code == CONSENS_NEW_CLUSTER ? "new_cluster"
+    return code == CONSENS_UNREACHABLE    ? "unreachable"
+           : code == CONSENS_CANCELLED    ? "cancelled"
+           : code == CONSENS_CLOSED       ? "closed"
+           : code == CONSENS_NEW_CLUSTER  ? "new_cluster"
            : code == CONSENS_TWO_CLUSTERS ? "two_clusters"
-                                         : "unknown_code";
+                                          : "unknown_code";
 }
 
 static enum consens_applied applied_of(enum cs_applied applied)

@@ -10,10 +10,11 @@ enum {
     // applies once most addresses agree, because no other cluster can then have most of them.
     PATIENCE_MS = 500,
     BRIEF_PATIENCE_MS = 50,
-    SURVEY_MS_MAX = 4 * PATIENCE_MS, // an older survey has lost its calls, and begins anew
-    FRESH_MS = 50,     // a response this long before a survey counts for it
-    CONFLICT_MS = 100, // calls share the verdict for this long
-    PAUSE_MS = 10,     // before a call turns to another link
+    SURVEY_MS_MAX =
+        4 * PATIENCE_MS, // an older survey has lost its calls, and begins anew
+    FRESH_MS = 50,       // a response this long before a survey counts for it
+    CONFLICT_MS = 100,   // calls share the verdict for this long
+    PAUSE_MS = 10,       // before a call turns to another link
 };
 
 static uint64_t cluster_of(const struct link *link)
@@ -33,8 +34,9 @@ static bool is_fresh(const struct survey *survey, const struct link *link)
 struct tally { // of the given addresses
     uint32_t count;
     uint32_t agreed_count;
-    uint64_t silent_ms;  // the latest start of a step that is outstanding; 0: none
-    uint64_t suspect_ms; // the same among the nodes that have named another cluster before
+    uint64_t silent_ms; // the latest start of a step that is outstanding; 0: none
+    uint64_t
+        suspect_ms; // the same among the nodes that have named another cluster before
 };
 
 /* Returns when the outstanding step began, or 0 if the link has failed. */

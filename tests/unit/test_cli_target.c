@@ -296,9 +296,12 @@ int main(void)
                                write_files),
         cmocka_unit_test_setup(an_empty_variable_does_not_make_a_command_root,
                                write_files),
-        cmocka_unit_test_setup(the_system_file_counts_if_nothing_else_names_the_nodes, write_files),
-        cmocka_unit_test_setup(an_unusable_system_file_never_leads_to_the_default_node, write_files),
-        cmocka_unit_test_setup(the_system_file_does_not_count_if_another_cluster_may_be_meant, write_files),
+        cmocka_unit_test_setup(the_system_file_counts_if_nothing_else_names_the_nodes,
+                               write_files),
+        cmocka_unit_test_setup(an_unusable_system_file_never_leads_to_the_default_node,
+                               write_files),
+        cmocka_unit_test_setup(
+            the_system_file_does_not_count_if_another_cluster_may_be_meant, write_files),
         cmocka_unit_test_setup(files_may_have_a_byte_order_mark, write_files),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

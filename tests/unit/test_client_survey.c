@@ -52,7 +52,8 @@ static void assert_end(consens_future_t *future, enum consens_code code)
     consens_future_destroy(&future);
 }
 
-static void assert_served(struct client_hand *hand, uint32_t node, consens_future_t *future)
+static void
+assert_served(struct client_hand *hand, uint32_t node, consens_future_t *future)
 {
     const struct request request = client_hand_take(hand, node);
     assert_int_equal(request.command.op.number, OP_GET);

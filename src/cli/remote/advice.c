@@ -10,5 +10,6 @@
 
 const char *advice_for_default_endpoint(void)
 {
-    return access(DEV_FILE, F_OK) == 0 ? OTHER_NODES ": try --config " DEV_FILE : OTHER_NODES;
+    return access(DEV_FILE, F_OK) == 0 ? OTHER_NODES ": try --config " DEV_FILE
+                                       : OTHER_NODES;
 }

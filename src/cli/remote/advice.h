@@ -9,8 +9,8 @@
 
 #define SYSTEM_DIRECTORY "/etc/consens"
 #define SYSTEM_FILE_NAME "consens.cfg"
-#define PACKAGE_FILE SYSTEM_DIRECTORY "/" SYSTEM_FILE_NAME
-#define DEV_FILE "./consens-dev/consens.cfg"
+#define PACKAGE_FILE     SYSTEM_DIRECTORY "/" SYSTEM_FILE_NAME
+#define DEV_FILE         "./consens-dev/consens.cfg"
 
 #define ADVICE_NO_CREDENTIAL                                                             \
     "Pass a token with --token-file or CONSENS_TOKEN, a user with --user or "            \

@@ -371,8 +371,9 @@ static const struct observation *find_stranger(const struct observation *node,
                 return seen[i];
             }
         }
-        if (!is_pending || clock_now_ms() - since_ms >=
-                               (2 * agreed_count > count ? COMPARE_BRIEF_MS : COMPARE_MS)) {
+        if (!is_pending ||
+            clock_now_ms() - since_ms >=
+                (2 * agreed_count > count ? COMPARE_BRIEF_MS : COMPARE_MS)) {
             break;
         }
     }
@@ -458,7 +459,8 @@ static int probe(struct etcd_url *url, bool is_meant)
     uint32_t index = await_node(tasks, count, seen);
     const struct observation *stranger =
         index < count ? find_stranger(seen[index], tasks, seen) : NULL;
-    int code = stranger != NULL ? refuse_two_clusters(url, seen[index], stranger) : CLI_OK;
+    int code =
+        stranger != NULL ? refuse_two_clusters(url, seen[index], stranger) : CLI_OK;
     if (code == CLI_OK) {
         code = index < count ? select_node(url, seen, index, is_meant)
                              : give_up(url, seen, is_meant);

@@ -28,8 +28,8 @@
 struct etcd_url {
     const struct remote *remote;
     struct endpoints endpoints;
-    uint32_t index;  // of the endpoint in use
-    bool only_reads; // it is from etcd_url_find(), so no outcome is unknown
+    uint32_t index;        // of the endpoint in use
+    bool only_reads;       // it is from etcd_url_find(), so no outcome is unknown
     bool has_two_clusters; // the error was printed, but `status` goes on
     struct fetch_request request;
     struct account_text account;

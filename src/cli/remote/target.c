@@ -357,11 +357,12 @@ static bool read_named_endpoints(const struct sources *sources,
 static bool check_no_trial(const struct sources *sources, struct error *out_error)
 {
     return !sources_has_system_file(sources) || access(DEV_FILE, F_OK) != 0 ||
-           error_set(out_error,
-                     "two clusters may be meant: this directory's trial cluster, and this "
-                     "machine's. Pass --config " DEV_FILE " or --config %s, or set "
-                     "CONSENS_CONFIG to one of these files",
-                     sources->config);
+           error_set(
+               out_error,
+               "two clusters may be meant: this directory's trial cluster, and this "
+               "machine's. Pass --config " DEV_FILE " or --config %s, or set "
+               "CONSENS_CONFIG to one of these files",
+               sources->config);
 }
 
 static bool read_own_endpoints(const struct sources *sources,

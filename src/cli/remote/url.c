@@ -12,7 +12,7 @@
 
 enum {
     ADVICE_BYTES = ADDRESS_TEXT_BYTES + 16,
-    COMPARE_MS = 100, // for a name's further addresses, once one has responded
+    COMPARE_MS = 100,          // for a name's further addresses, once one has responded
     GRPC_INVALID_ARGUMENT = 3, // the etcd port's errors have gRPC's codes
     GRPC_NOT_FOUND = 5,
 };

@@ -60,9 +60,9 @@ static void receive(struct fake_node *node)
     node->request_count = is_hidden ? 0 : message.request_count;
     node->taken_count = 0;
     if (is_hidden) {
-        struct fake_call call = {.name_bytes = node->name_bytes,
-                                 .request = {.ticket = IDENTITY_ID,
-                                             .command.op.number = OP_ENDPOINTS}};
+        struct fake_call call = {
+            .name_bytes = node->name_bytes,
+            .request = {.ticket = IDENTITY_ID, .command.op.number = OP_ENDPOINTS}};
         memcpy(call.name, node->name, sizeof call.name);
         fake_node_say(node, &call, CS_STARTING);
     }

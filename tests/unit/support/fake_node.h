@@ -16,7 +16,8 @@ struct fake_node {
     void *context;
     void *router;
     char endpoint[64];
-    bool shows_identity_requests; // otherwise it refuses them, and clients know no cluster
+    bool
+        shows_identity_requests; // otherwise it refuses them, and clients know no cluster
     // The last message. The requests of a batch are taken, and answered, one by one.
     uint8_t name[FAKE_NAME_BYTES];
     size_t name_bytes;
