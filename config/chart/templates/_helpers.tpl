@@ -12,6 +12,16 @@
 {{ .Values.insecure | ternary "http" "https" }}
 {{- end }}
 
+{{/* These two take a list of the root and a pod's number. */}}
+{{- define "consens.podHost" -}}
+{{- $name := include "consens.name" (first .) -}}
+{{ $name }}-{{ last . }}.{{ $name }}-peers.{{ (first .).Release.Namespace }}.svc
+{{- end }}
+
+{{- define "consens.podUrl" -}}
+{{ include "consens.scheme" (first .) }}://{{ include "consens.podHost" . }}:3000
+{{- end }}
+
 {{- define "consens.releaseLabels" -}}
 app.kubernetes.io/name: consens
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -4,7 +4,8 @@
 {{- $names := list "localhost" $name (trimSuffix ".svc" $host) $host (print $host "." .Values.clusterDomain) -}}
 {{- $env := dict "CONSENS_JOIN" "1" "CONSENS_REJOIN" "1" "CONSENS_REALM" (print .Release.Namespace "/" .Release.Name) -}}
 {{- $_ := set $env "CONSENS_HTTP_NAMES" (concat $names .Values.service.names | join " ") -}}
-{{- if .Values.etcd }}{{ $_ := set $env "CONSENS_ETCD" "0.0.0.0:2379" }}{{ end -}}
+{{- $any := get .Values.env "CONSENS_HTTP" | toString | hasPrefix "[" | ternary "[::]" "0.0.0.0" -}}
+{{- if .Values.etcd }}{{ $_ := set $env "CONSENS_ETCD" (print $any ":2379") }}{{ end -}}
 {{- with .Values.restore }}{{ $_ := set $env "CONSENS_RESTORE" (print "/backups/" (trimPrefix "/backups/" .)) }}{{ end -}}
 {{- with .Values.recover }}{{ $_ := set $env "CONSENS_RECOVER" . }}{{ end -}}
 {{- if .Values.joinOnly }}{{ $_ := set $env "CONSENS_JOIN" "only" }}{{ end -}}

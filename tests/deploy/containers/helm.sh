@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # helm.sh [PART...]: the chart under real Helm and Kubernetes' real control plane, with kubelet.py for the rest. The parts are
-# `files` (the chart and the compose file are valid), `life` (upgrades, resizing and faults under a checked load) and `rescue`
-# (a rollback, one node, recovery, a restore). The commands are those of config/docs/containers.md. It needs root.
+# `files` (the chart and the compose file are valid), `guard` (upgrades while a pod is down), `life` (upgrades, resizing and faults
+# under a checked load) and `rescue` (a rollback, one node, recovery, a restore).
+# The commands are those of config/docs/containers.md. It needs root.
 if [ -z "${IS_ISOLATED:-}" ]; then
     cd "$(dirname "$0")/../../.." && tests/deploy/kubernetes/tools.sh kube-apiserver kubectl helm docker-compose || exit 1
     IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 1800 bash tests/deploy/containers/helm.sh "$@"
@@ -72,7 +73,7 @@ kubectl() {
     esac
 }
 inside() { kubectl exec "consens-$1" -- consens "${@:2}"; } # POD, ARGUMENT...
-upgrade() { helm upgrade consens config/chart -f values.yaml --wait "$@" >/dev/null; }
+upgrade() { helm upgrade consens config/chart -f values.yaml --force-conflicts --wait "$@" >/dev/null; }
 pods() { kubectl get pods -l app.kubernetes.io/component=node -o json | jq -r "[.items[] | $1] | join(\" \")"; }
 members() { inside 0 member ls --json 2>/dev/null | jq -r '[.members[] | .name + "=" + .membership] | sort | join(" ")'; }
 state() { echo "$(members) / $(pods '.status.conditions[]? | select(.type == "Ready").status')"; }
@@ -82,7 +83,7 @@ settles() { # WHAT, COUNT: that many pods are ready, and they are the members, a
     wanted="$(seq -f consens-%g=voter -s ' ' 0 $(($2 - 1))) /$(printf ' True%.0s' $(seq "$2"))"
     until_true 120 has_state "$wanted"
     is "$1 (at $SECONDS s)" "$wanted" "$(state)"
-    [ "$failed" = 0 ] || { tail -n 5 exits pods/*-{settle,shrink}-*.log; exit 1; }
+    [ "$failed" = 0 ] || { tail -n 5 exits pods/*-{settle,shrink,needs}-*.log; exit 1; }
 }
 # The service notices a stopped pod late, and the load gives up on a connection after 2 s.
 serves_throughout() { counts_on "$1" && below "$1: no outage, in ms" 5000 "$longest_ms"; }
@@ -125,7 +126,34 @@ part_files() {
     like 'a backup needs a volume' 'need backup.volume' "$(render --set backup.enabled=true)"
     like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24"' "$(render -f values.yaml --set backup.keep=3)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
+    like "etcd's port listens on IPv6 if HTTP does" '"\[::\]:2379"' "$(render --set-string 'env.CONSENS_HTTP=[::]:3000' --set etcd=true)"
     like 'a ServiceMonitor declares its token' '"token","add","prometheus".*"--monitor","--https-only"' "$(render --set serviceMonitor.enabled=true)"
+}
+
+cut_off() { touch "power-cut-consens-$1" && kubectl wait "pod/consens-$1" --for=condition=Ready=false >/dev/null; }
+part_guard() {
+    local before
+    upgrade --set env.CONSENS_LOG_AUDIT=1
+    settles 'an upgrade replaces the pods' 3
+    cut_off 0
+    before=$(pods .metadata.uid)
+    like 'with the first pod down, an upgrade fails' upgrade-needs-pods "$(upgrade 2>&1)"
+    like 'and so does a rollback' rollback-needs-pods "$(helm rollback consens 1 2>&1)"
+    is 'neither has stopped a pod' "$before" "$(pods .metadata.uid)"
+    rm power-cut-consens-0
+    settles 'the pod returns' 3
+    helm rollback consens 1 --wait >/dev/null
+    is 'and the rollback succeeds' 0 $?
+    settles 'with three voters' 3
+    serves_throughout 'these changes'
+
+    helm upgrade consens config/chart -f values.yaml --set env.CONSENS_LOG_LEVEL=loud >/dev/null
+    until_true 60 grep -q loud node-pod-2.log
+    is 'an invalid setting stops the last pod' 0 $?
+    upgrade
+    settles 'which does not hold back its repair' 3
+    serves_throughout 'the repair'
+    : >exits
 }
 
 part_life() {
@@ -144,16 +172,18 @@ part_life() {
     echo 3 >dns-delay
 
     before=$(pods .metadata.uid)
+    kubectl scale statefulset consens --replicas=4 >/dev/null
+    kubectl scale statefulset consens --replicas=3 >/dev/null
     follow 'replicas=5'
-    settles 'it grows to five' 5
+    settles 'it grows to five, although kubectl has scaled it' 5
     inside 0 leader consens-4 >/dev/null
     upgrade
     settles 'shrinks to three, without its leader' 3
     is 'which restarted no other pod' "$before" "$(pods .metadata.uid)"
     kubectl delete pod consens-1 >/dev/null
     settles 'and bears a restart' 3
-    upgrade --set replicas=5
-    settles 'grows again on the old volumes' 5
+    helm rollback consens --wait >/dev/null
+    settles 'grows again on the old volumes, by a rollback' 5
     serves_throughout '3 -> 5 -> 3 -> 5'
 
     lose_volume 1
@@ -233,6 +263,6 @@ part_rescue() {
     is 'and no warning' '[]' "$(inside 0 status --json | jq -c .warnings)"
 }
 
-[ $# -gt 0 ] || set -- files life rescue
+[ $# -gt 0 ] || set -- files guard life rescue
 [ "$*" = files ] || install_chart
 for part; do "part_$part"; done

@@ -4,7 +4,8 @@ Kubernetes whose API server has PORT. It needs TOKEN in its environment, and WOR
 
 The image NAME:TAG is WORK/images/TAG. In WORK/pods, NAMESPACE.POD.log has a pod's output, and NAMESPACE.POD a script that runs
 a command in it. A line in WORK/exits notes each container that exits by itself. A pod's name changes its address in DNS only
-after the seconds in WORK/dns-delay, as behind a cache. While WORK/power-cut exists, all containers are dead.
+after the seconds in WORK/dns-delay, as behind a cache. While WORK/power-cut exists, all nodes are dead; WORK/power-cut-POD
+concerns one.
 """
 import base64
 import http.client
@@ -93,10 +94,14 @@ class Pod(threading.Thread):
         return api("GET", f"{self.space}/configmaps/{source['name']}")["data"][source["key"]]
 
     def start_container(self, spec):
-        environment = {each["name"]: self.value_of(each) for each in spec["env"]}
+        environment = {}
+        for each in spec.get("envFrom", []):
+            environment |= api("GET", f"{self.space}/configmaps/{each['configMapRef']['name']}")["data"]
+        environment |= {each["name"]: self.value_of(each) for each in spec.get("env", [])}
         arguments = [re.sub(r"\$\$|\$\((\w+)\)", lambda found: environment.get(found[1], found[0]) if found[1] else "$", each)
                      for each in spec["args"]]
-        mounts = [(self.volumes[each["name"]], each["mountPath"], each.get("readOnly", False)) for each in spec["volumeMounts"]]
+        mounts = [(self.volumes[each["name"]], each["mountPath"], each.get("readOnly", False))
+                  for each in spec.get("volumeMounts", [])]
         return Container(self.sandbox, Image(WORK / "images" / spec["image"].rpartition(":")[2]), f"{self.file}.log", arguments,
                          environment, mounts, self.security["runAsUser"], [self.security["runAsGroup"], self.security["fsGroup"]])
 
@@ -126,11 +131,14 @@ class Pod(threading.Thread):
         finally:
             connection.close()
 
+    def lacks_power(self):
+        return (WORK / "power-cut").exists() or (WORK / f"power-cut-{self.metadata['name']}").exists()
+
     def supervise(self, spec, container):
         """Runs the probes until the container has ended, or should. Returns the reason."""
         due, failures, is_ready = {"readinessProbe": 0, "livenessProbe": 0}, {"readinessProbe": 0, "livenessProbe": 0}, False
         while not self.is_deleted.wait(TURN_S):
-            if (WORK / "power-cut").exists():
+            if self.lacks_power():
                 return "power cut"
             if container.process.poll() is not None:
                 return f"exit {container.process.returncode}"
@@ -163,7 +171,7 @@ class Pod(threading.Thread):
                 container.kill()
                 self.report("Running")
                 self.sandbox.close()
-                while (WORK / "power-cut").exists():
+                while self.lacks_power():
                     time.sleep(TURN_S)
                 self.open_sandbox()
             else:
@@ -189,7 +197,7 @@ class Pod(threading.Thread):
 
     def run(self):
         self.open_sandbox()
-        self.volumes = {each["name"]: self.make_volume(each) for each in self.spec["volumes"]}
+        self.volumes = {each["name"]: self.make_volume(each) for each in self.spec.get("volumes", [])}
         if self.spec["restartPolicy"] == "Always":
             self.serve()
         else:
