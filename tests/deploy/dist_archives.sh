@@ -55,6 +55,8 @@ mkdir /usr/local/{share,man} && ln -s ../man /usr/local/share/man
 # No systemd runs here, so the unit is only enabled, and its command is run by hand.
 passes "the manual's commands" env PATH=/usr/local/bin:/usr/bin bash -ec "${commands/--now/--root=/}"
 passes 'a link to a directory is kept' test -f /usr/local/man/man1/consens.1
+passes 'they leave no settings' test ! -e /etc/consens/consens.cfg
+cp /usr/local/share/doc/consens/consens.cfg /etc/consens
 eval "setpriv --reuid consens --regid consens --clear-groups \
     $(sed -n 's/^ExecStart=//p' /etc/systemd/system/multi-user.target.wants/consens.service) &" 2>"$work/node-0.log"
 pids=($!) ports=(3000)

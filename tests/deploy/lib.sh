@@ -26,6 +26,9 @@ must() { # WHAT, COMMANDS: leaves their output in $output, or ends the test
 block() { tests/tools/block.sh "$@" || echo false; }
 follow() { must "$1: the block with $2" "${before:-}"$'\n'"$(block "$1" "$2")"$'\n'"${3:-}"; } # PAGE, TEXT, FURTHER COMMANDS
 
+# shellcheck disable=SC2034 # the tests use it
+SINGLE_NODE=$(block config/docs/install.md 'cp /usr/share')
+
 # Otherwise the result would depend on the time of day.
 disable_timer() { must 'the daily backup is disabled' 'systemctl disable --now consens-backup.timer'; }
 

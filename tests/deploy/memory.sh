@@ -8,7 +8,7 @@ prepare_image
 boot "$work"/{build,tree} tests/system/memory/sockets.py tests/support/grpc_client.py
 budget_mib() { inside 'curl -s localhost:3000/-/status' | jq '.memory.budget_bytes / 1048576'; }
 
-must 'the service gets MemoryMax' 'dpkg -i build/deb/consens[_-]*.deb
+must 'the service gets MemoryMax' 'dpkg -i build/deb/consens[_-]*.deb; '"$SINGLE_NODE"'
     systemctl set-property consens MemoryMax=512M; systemctl restart consens; consens ready --wait 1m'
 is 'which is its budget' 512 "$(budget_mib)"
 disable_timer

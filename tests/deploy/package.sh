@@ -29,7 +29,8 @@ is 'the client starts nothing' '' "$(inside 'ss -Hltn; systemctl list-units --no
 must 'so a command without endpoints fails' '! consens put mykey mydata --timeout 1s'
 
 must 'the packages install as README says' "$(grep -oP 'make deb && sudo \K[^\x60]+' README.md || echo false) -y"
-must 'the node listens when apt returns' 'curl -f localhost:3000/-/live; consens ready --wait 1m'
+is 'they start no node, and a backup does not fail' '' "$(inside 'systemctl start consens consens-backup; ss -Hltn; systemctl --failed --no-legend')"
+must 'the single node listens when systemctl returns' "$SINGLE_NODE; curl -f localhost:3000/-/live; consens ready --wait 1m"
 disable_timer
 is 'only on loopback' 127.0.0.1 "$(inside 'ss -Hltn' | awk '{ print $4 }' | cut -d: -f1 | sort -u)"
 is 'as its own user, in the sandbox' 'consens 0000000000000000 1 2' \
@@ -90,7 +91,7 @@ must 'the packages are purged' 'dpkg -P consens consens-client libconsens0 libco
 like 'which says where the data is' 'data in /var/lib/consens is kept' "$output"
 is 'data and backups are untouched' "$kept" "$(data)"
 is 'nothing else is left' '' "$(inside 'find /etc /usr -name "*consens*"')"
-must 'the package is installed again' "$INSTALL"
+must 'the package is installed again' "$INSTALL; $SINGLE_NODE"
 disable_timer
 serves 'and serves the same data'
 

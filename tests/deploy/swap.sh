@@ -28,7 +28,7 @@ warnings() { inside "journalctl --sync; journalctl -o cat -u $1 -p warning"; }
 must 'etcd is installed' "dpkg -i etcd-server_*.deb; systemctl stop etcd; rm -r /var/lib/etcd/default; cat m1.env >>/etc/default/etcd
     install -D -o etcd -m 600 pki/key /etc/etcd/key; cp pki/cert /var/lib/etcd; $(others etcd); systemctl start etcd"
 serves 'and serves'
-must 'consens is installed' "$INSTALL; $(grep -om 1 'systemctl disable --now consens' $manual)"
+must 'consens is installed' "$INSTALL"
 disable_timer
 must 'the first member is swapped' "install -D -m 644 -t /etc/systemd/system/etcd.service.d override.conf; systemctl daemon-reload
     $(grep -om 1 'systemctl restart --no-block etcd' $manual); soon journalctl -u etcd -g etcd_imported"

@@ -27,7 +27,7 @@ saves() { # WHAT, KEYS, COMMANDS
 
 must 'a package without the timer is upgraded, twice' "dpkg -i earlier.deb; $INSTALL; $INSTALL"
 is 'the timer stays off' 'inactive disabled inactive disabled' "$(timer) $(timer -hourly)"
-must 'the package is installed anew' "dpkg -P consens; $INSTALL"
+must 'the package is installed anew' "dpkg -P consens; $INSTALL; $SINGLE_NODE"
 is 'the timer runs' 'active enabled' "$(timer)"
 must 'the package is upgraded' "$INSTALL; consens ready --wait 1m; consens put a 1"
 is 'it still runs' 'active enabled' "$(timer)"

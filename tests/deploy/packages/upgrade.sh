@@ -34,14 +34,31 @@ purges() {
     inside dpkg -P consens consens-client
     is 'a purge leaves nothing' '0 ' "$? $(find etc -name '*consens*')"
 }
+startable() { # the units whose conditions hold
+    local unit conditions
+    for unit in $UNITS; do
+        mapfile -t conditions < <(grep ^Condition "lib/systemd/system/$unit")
+        inside systemd-analyze condition "${conditions[@]}" && echo "$unit"
+    done | xargs
+}
+UNITS='consens.service consens-backup.service'
 DAILY=consens-backup.timer BOTH='consens-backup-hourly.timer consens-backup.timer'
 
 inside apt-get install -y ./consens-client_"$own"_*.deb
 is 'the client has the program, and no user, data, settings or enabled unit' "$own etc/consens lib/systemd/system/consens-sync@.service" \
     "$({ cat usr/bin/consens; grep ^consens: etc/passwd; find etc lib/systemd var/backups -name '*consens*'; } | xargs)"
 installs 'a new installation has both timers' "$BOTH" "$own"
-like 'and keeps a day' 'retention = 24h' "$("$consens" config show --config $settings)"
+is 'but starts no node and no backup' '' "$(startable)"
 installs 'a later upgrade keeps them' "$BOTH" "$own"
+is 'and starts nothing either' '' "$(startable)"
+for sign in etc/systemd/system/consens.service.d/etcd.conf var/lib/consens/n1; do
+    install -D /dev/null $sign
+    like "with only $sign, the node starts" consens.service "$(startable)"
+    rm -rf etc/systemd/system/consens.service.d $sign
+done
+inside sh -c "$("$here/../tools/block.sh" "$here/../../config/docs/install.md" 'cp /usr/share' | sed 's/&&.*//')"
+is "with the manual's single node, both start" "$UNITS" "$(startable)"
+like 'which keeps a day' 'retention = 24h' "$("$consens" config show --config $settings)"
 purges
 
 state() { chroot . cat $settings lib/systemd/system/$DAILY var/{lib,backups}/consens/file && ls etc/systemd/system/*/consens.service; }
@@ -55,6 +72,7 @@ for edit in '' '# edited'; do
         installs "$step asks nothing and enables nothing" $DAILY "$own"
         is "the ${edit:+edited }settings stay, with the schedule, the service, the data and the backups" "$before" "$(state)"
     done
+    is 'and its node starts' "$UNITS" "$(startable)"
     purges
 done
 
