@@ -6,6 +6,7 @@
 #include "config/etcd/urls.h"
 #include "config/names.h"
 #include "engine/paxos/member.h"
+#include "engine/replica/origin.h"
 #include "node/datadir/notes.h"
 #include "node/run/members_writer.h"
 #include "node/start/directory.h"
@@ -26,6 +27,22 @@ struct own_files {
 bool takeover_is_pending(const struct settings *settings)
 {
     return settings->takeover != NULL && settings->takeover->stage == TAKEOVER_PENDING;
+}
+
+bool takeover_may_lack_writes(const struct settings *settings)
+{
+    return takeover_is_pending(settings) && (!settings->takeover->etcd.log.has_run ||
+                                             settings->takeover->has_dropped_members);
+}
+
+/* The import has made the jump of server/bump-revision already. */
+struct paxos_id takeover_origin_for_id(const struct settings *settings,
+                                       struct paxos_id origin)
+{
+    return takeover_may_lack_writes(settings) && settings->jump[0] == '\0'
+               ? origin_of((struct cs_digest){.high = origin.high}, "",
+                           ORIGIN_JUMP_BY_CLOCK)
+               : origin;
 }
 
 /* ---- the own node ---- */
@@ -252,14 +269,16 @@ static bool finds_member(const struct settings *settings)
 }
 
 /* For force-new-cluster: leaves this member as the only voter, so that it waits for no other. */
-static void drop_other_members(struct etcd_directory *etcd)
+static void drop_other_members(struct takeover *takeover)
 {
+    struct etcd_directory *etcd = &takeover->etcd;
     const struct etcd_member *own =
         etcd_members_find(&etcd->members, etcd->log.member_id);
     if (own != NULL && etcd->members.count > 1) {
         etcd->members.items[0] = *own;
         etcd->members.items[0].is_learner = false;
         etcd->members.count = 1;
+        takeover->has_dropped_members = true;
         log_line(
             LOG_LEVEL_WARN,
             "event=etcd_members_dropped meaning=\"force-new-cluster makes this member a "
@@ -288,7 +307,7 @@ begin_takeover(struct settings *settings, struct start *start, struct error *out
     start->facts[PORT_DIALED] =
         opening != ETCD_OPENED || (start->facts[PORT_ASKED] && finds_member(settings));
     if (start_step(start, START_AS_ETCD, 0).action == DO_TAKE_ALONE) {
-        drop_other_members(&takeover->etcd);
+        drop_other_members(takeover);
     }
     if (opening != ETCD_OPENED) {
         code = opening == ETCD_INCOMPLETE ? ENGINE_EXIT_DAMAGED : ENGINE_EXIT_DIRECTORY;

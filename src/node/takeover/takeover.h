@@ -34,6 +34,7 @@ struct takeover { // lasts as long as the process
     struct cs_digest data;                 // likewise, of its data
     struct takeover_alarm corrupt;         // likewise
     struct takeover_replay replay;         // likewise
+    bool has_dropped_members;              // by force-new-cluster
     // As NAME=URL,NAME=URL; "": etcd's members could not be read.
     char founders[SETTINGS_NODES_MAX * 2 * ETCD_MEMBER_TEXT_BYTES + 1];
     char given_name
@@ -47,6 +48,15 @@ int takeover_prepare(struct settings *settings, struct error *out_error);
 
 /* True until the cluster has formed from etcd's files. The node is not ready meanwhile. */
 bool takeover_is_pending(const struct settings *settings);
+
+/* True while it takes over files that may lack writes: a restore's, or those of a forced member. */
+bool takeover_may_lack_writes(const struct settings *settings);
+/*
+ * The origin for which member 0 draws the cluster's id. If writes may be lost, it is that of a
+ * restore, so that no revision is issued twice (C10).
+ */
+struct paxos_id takeover_origin_for_id(const struct settings *settings,
+                                       struct paxos_id origin);
 
 /* True if the node runs under its stored name, and was started with another. */
 bool takeover_has_other_name(const struct settings *settings);

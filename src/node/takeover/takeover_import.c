@@ -1,6 +1,9 @@
 #include "node/takeover/takeover_import.h"
 
+#include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "engine/kv/records/import.h"
 #include "engine/kv/store/member_table.h"
 #include "engine/replica/takeover_order.h"
@@ -139,7 +142,7 @@ static void log_import(const struct settings *settings, const struct backup *bac
         log_line(LOG_LEVEL_WARN, "event=etcd_v2_ignored meaning=\"clients have used "
                                  "etcd's v2 API; neither it nor its keys are served\"");
     }
-    if (settings->jump[0] != '\0') {
+    if (settings->jump[0] != '\0' && !takeover_may_lack_writes(settings)) {
         log_line(LOG_LEVEL_WARN, "event=bump_ignored meaning=\"server/bump-revision has "
                                  "no effect on etcd's files, whose revision stays\"");
     }
@@ -163,15 +166,44 @@ static bool fill_stage(const struct files *stage, void *context, struct error *o
             error_set(out_why, "%s", files_strerror(ENOSPC).text));
 }
 
+/* Without server/bump-revision the jump is 0 here, and the cluster's id makes any other. */
+static bool choose_jump(const struct settings *settings,
+                        uint64_t revision,
+                        uint64_t *out_jump,
+                        struct error *out_error)
+{
+    uint64_t jump_max = minus(ORIGIN_REVISION_MAX, revision);
+    if (!takeover_may_lack_writes(settings)) {
+        *out_jump = 0;
+        return true;
+    }
+    if (text_parse_u64(view_of_text(settings->jump), out_jump)) {
+        return *out_jump <= jump_max ||
+               error_set(out_error,
+                         "server/bump-revision may be at most %llu for this data, so "
+                         "that revisions stay exact in JSON",
+                         (unsigned long long)jump_max);
+    }
+    *out_jump = 0;
+    return origin_is_clock_set(clock_wall_us()) ||
+           error_set(out_error,
+                     "the clock is not set, so this data could repeat revisions. Set the "
+                     "clock, or choose a jump with CONSENS_BUMP_REVISION on all members");
+}
+
 static enum engine_exit
 write_state(struct engine *engine, struct backup *backup, struct error *out_error)
 {
     const struct takeover *takeover = engine->settings->takeover;
+    uint64_t jump = 0;
+    if (!choose_jump(engine->settings, kv_revision(backup->kv), &jump, out_error)) {
+        return ENGINE_EXIT_SETTINGS;
+    }
     if (!import_members(takeover, backup->kv, out_error)) {
         return ENGINE_EXIT_DAMAGED;
     }
     backup->head.digest = kv_import_digest(backup->kv);
-    restore_prepare(backup->kv, &backup->head, "", 0);
+    restore_prepare(backup->kv, &backup->head, "", jump);
     backup->head.cluster_id =
         origin_of_takeover(backup->head.revision, takeover->data, backup->head.digest);
     const char *directory = engine->settings->data_directory;

@@ -74,8 +74,8 @@ forced() {
     stop 1 && run_as consens 1
     tells '... but with a swapped member' 0 'log of m1 is newer.*use the flag there'
     stop && CONSENS_BUMP_REVISION=1000 run_as consens 1 --force-new-cluster
-    tells '... which makes no jump' 1 event=bump_ignored
     has '... which has the last write' 1 newer
+    is '... and makes the chosen jump' 1 $(($(ctl 1 get a -w json | jq .header.revision) / 1000))
     run_as consens 0 --force-new-cluster
     tells '... and the other one is told to join it' 0 'belong to a cluster of consens'
     is '... and not to stop it' 0 "$(grep -c 'stop all' node-0.log)"
