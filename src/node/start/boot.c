@@ -224,6 +224,7 @@ static struct paxos_id draw_cluster_id(const struct engine *engine)
         const char *address = engine->settings->nodes[member].peer_advertise;
         site = digest_128(address, strlen(address), site).low;
     }
+    origin = takeover_origin_for_id(engine->settings, origin);
     return origin_draw_cluster_id(origin, site, clock_wall_us(), directory_draw_id());
 }
 

@@ -32,3 +32,4 @@ stop
     "$consens" snapshot convert rescued.snap rescued.db &>>node-recover.log &&
     restore rescued.db 0 && rm -r d0 && mv restored d0 && all_as consens
 is "a stopped node yields a snapshot for an installer's recovery" 4 "$(ctl 0 get a --print-value-only)"
+is '... whose revisions do not repeat' true "$(ctl 0 get a -w json | jq '.header.revision > .kvs[0].mod_revision + 1e9')"

@@ -13,6 +13,13 @@ is_taken_over() { # WHAT: all members are swapped, and serve `before`
     all_as consens "${@:2}"
     is "$1" "$before" "$(for i in $members; do dump "$i"; done | uniq)"
 }
+revision_of() { ctl "$1" get a -w json | jq .header.revision; }
+is_continued() { # WHAT: all serve the keys of `before`, above the revision `issued`
+    stop
+    all_as consens "${@:2}"
+    is "$1" "$(jq -c '.[1]' <<<"$before")" "$(for i in $members; do dump "$i"; done | uniq | jq -c '.[1]')"
+    is '... and repeats no revision' 1 $(($(revision_of 0) > issued))
+}
 tells() { until_true 20 says "$2" "$3"; is "$1" 0 $?; } # WHAT, member, PATTERN
 
 # ---- three members ----
@@ -149,12 +156,13 @@ ctl 0 put a 4 >/dev/null && ctl 0 snapshot save own.db &>/dev/null
 before=$(dump 0)
 replace() { restore "$1" "$2" && rm -rf "d$2/member" && mv restored/member "d$2"; } # FILE, member
 for round in 1 2; do
-    ctl 0 put a later >/dev/null
+    issued=$(ctl 0 put a later -w json | jq .header.revision)
     stop 0 && replace own.db 0 && run_as consens 0
     tells "a restored member stays out of the old cluster" 0 'm1 and m2 belong to a cluster of consens'
     stop && replace own.db 1 && replace own.db 2
-    is_taken_over "restore $round of a snapshot of consens"
+    is_continued "restore $round of a snapshot of consens"
 done
+before=$(dump 0)
 stop
 restore own.db 0 && cp -r restored/member/wal d0/member
 like "restored files beside the node's are refused" '^65 .*also files of etcd' "$(refusal consens 0)"
@@ -169,8 +177,16 @@ is "the others go on" "$before" "$(dump 1)"
 stop && rm -rf d? && use_members 1 && restore etcd.db 0 && mv restored d0 && cp -a d0 copy
 all_as etcd && before=$(dump 0)
 is_taken_over "the members of a snapshot do not count after its restore"
+issued=$(ctl 0 put a lost -w json | jq .header.revision)
+stop && rm -r d0 && cp -a copy d0
+is_continued "also if etcd has never run there"
 stop && rm -r d0 && mv copy d0
-is_taken_over "also if etcd has never run there"
+CONSENS_BUMP_REVISION=0 is_taken_over "... unless server/bump-revision chooses the jump"
+
+begin 3 && settle && before=$(dump 0) && stop 0
+issued=$(until_true 20 ctl 1 put a lost >/dev/null && revision_of 1)
+use_members 1
+is_continued "a forced member lacks a write" --force-new-cluster
 
 # ---- changes of members ----
 begin 3 && settle && stop
