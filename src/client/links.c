@@ -580,6 +580,13 @@ static bool is_blocked(const struct links *links, uint32_t index)
            links->names[endpoint].error[0] == '\0';
 }
 
+/* True if calls wait for the link's node to name its cluster. */
+static bool is_nameless(const struct links *links, uint32_t index)
+{
+    return is_usable(links, index) && links->items[index].report.identity.cluster == 0 &&
+           (links->cluster != 0 || links_has_several_given(links));
+}
+
 void links_add_errors(const struct links *links, struct error *message)
 {
     const char *separator = ": ";
@@ -616,8 +623,7 @@ void links_add_errors(const struct links *links, struct error *message)
                       link->last_refusal != NULL ? link->last_refusal
                                                  : "it has not responded");
             separator = "; ";
-        } else if (is_usable(links, i) && link->report.identity.cluster == 0 &&
-                   (links->cluster != 0 || links_has_several_given(links))) {
+        } else if (is_nameless(links, i)) {
             error_add(message, "%s%s: it has not named its cluster, and may be starting",
                       separator, link->address);
             separator = "; ";

@@ -31,7 +31,8 @@ static bool is_fresh(const struct survey *survey, const struct link *link)
 
 /* ---- asking ------------------------------------------------------------------------ */
 
-struct tally { // of the given addresses
+struct tally {       // of the given addresses
+    uint32_t chosen; // the link with whose cluster they are compared
     uint32_t count;
     uint32_t agreed_count;
     uint64_t silent_ms; // the latest start of a step that is outstanding; 0: none
@@ -80,19 +81,18 @@ static void count_link(const struct survey *survey,
                        struct links *links,
                        const struct host_name *name,
                        uint32_t index,
-                       uint32_t chosen,
                        uint64_t now_ms,
                        struct tally *tally)
 {
     const struct link *link = &links->items[index];
-    const uint64_t cluster = cluster_of(&links->items[chosen]);
+    const uint64_t cluster = cluster_of(&links->items[tally->chosen]);
     const bool has_tag = name->tags.cluster == endpoints_tag_of(cluster);
     const bool is_suspect = cluster_of(link) != 0 ? cluster_of(link) != cluster
                                                   : name->tags.cluster != 0 && !has_tag;
     tally->count++;
     if (is_fresh(survey, link)) {
         tally->agreed_count += cluster_of(link) == cluster ? 1 : 0;
-    } else if (index != chosen && !is_suspect &&
+    } else if (index != tally->chosen && !is_suspect &&
                (has_tag || link->listed_in == cluster)) {
         tally->agreed_count++;
     } else if (link->address[0] == '\0') {
@@ -113,14 +113,14 @@ static uint64_t ask_all(const struct survey *survey,
                         uint64_t failover_ms,
                         uint64_t now_ms)
 {
-    struct tally tally = {};
+    struct tally tally = {.chosen = chosen};
     for (uint32_t n = 0; n < links->given_name_count; n++) {
         const struct host_name *name = &links->names[n];
         for (uint32_t i = name->first; i < name->first + name->count; i++) {
             const struct link *link = &links->items[i];
             const bool is_in_use = link->address[0] != '\0' || i == name->first;
             if (i == chosen || (is_in_use && !is_twin(links, name, link))) {
-                count_link(survey, links, name, i, chosen, now_ms, &tally);
+                count_link(survey, links, name, i, now_ms, &tally);
             }
         }
     }
