@@ -112,6 +112,16 @@ void kv_suspend_tokens(struct kv *kv)
     }
 }
 
+void kv_jump_to(struct kv *kv, uint64_t revision)
+{
+    kv_raise_level(kv, LEVEL_REVISION_JUMP);
+    if (revision > kv->revision) {
+        kv->revision = kv->history.jump_end = revision;
+        // No tombstone tells of the keys that a watcher has from the lost part.
+        deletions_forget(&kv->deletions, revision - 1);
+    }
+}
+
 /* ---- writes --------------------------------------------------------------------------- */
 
 static bool holds(const struct command *command, const struct item *item)

@@ -85,6 +85,12 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
 void kv_suspend_tokens(struct kv *kv);
 
 /*
+ * Raises the revision to this one, if it is higher: a lost part of the log may have used those in
+ * between (M8). The history stays, and knows the gap.
+ */
+void kv_jump_to(struct kv *kv, uint64_t revision);
+
+/*
  * Applies a command at the log time of its entry. The response's views are valid until the next
  * call. The condition is checked first: deleting a missing key is CS_NOT_FOUND only if the
  * condition holds. A retried write of a session changes nothing and gets its first result (X1).

@@ -358,6 +358,16 @@ uint64_t history_find_after(const struct history *history, uint64_t revision)
     return high;
 }
 
+/* Every other revision has a record, or is the end of a jump and so precedes one. */
+bool history_is_skipped(const struct history *history, uint64_t revision)
+{
+    if (revision <= history->floor || revision >= history->jump_end) {
+        return false;
+    }
+    const uint64_t position = history_find_after(history, revision - 1);
+    return position == history->end || history_revision(history, position) > revision + 1;
+}
+
 uint64_t history_oldest_readable(const struct history *history)
 {
     return history->lost_revision > history->floor ? history->lost_revision

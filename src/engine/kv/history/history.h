@@ -46,6 +46,8 @@ struct history {
     uint64_t appended_bytes; // of all records and old values so far, even dropped ones
     struct history_cut cut;
     uint64_t erased_revision; // the state's, at the last erasure of this run; 0: none
+    uint64_t
+        jump_end; // the revision to which the state last jumped (M8); 0: none is known
     // The rest is private (history_store.h).
     struct items *items;
     struct past_index *index;
@@ -160,6 +162,8 @@ static inline uint64_t history_last_bytes(const struct history *history)
 uint64_t history_oldest_readable(const struct history *history);
 /* The position of the first record above a revision that is not below the floor; `end`: none. */
 uint64_t history_find_after(const struct history *history, uint64_t revision);
+/* True if a jump above the floor has skipped the revision, so that it names no state (M8). */
+bool history_is_skipped(const struct history *history, uint64_t revision);
 /* These take a position from `first` up to and excluding `end`. */
 struct history_record history_read(const struct history *history, uint64_t position);
 /* Cheaper: of the new item it yields only the key, the revisions, the TTL and value.bytes. */

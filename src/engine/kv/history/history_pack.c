@@ -159,6 +159,9 @@ bool history_unpack(struct kv *kv,
             record.revision > last_revision) {
             return false;
         }
+        if (record.revision > revision + 1) {
+            kv->history.jump_end = record.revision - 1;
+        }
         revision = record.revision;
         const struct history_change change = {
             .revision = revision,
@@ -173,6 +176,9 @@ bool history_unpack(struct kv *kv,
         if (revision > kv->history.floor) {
             (void)history_append(&kv->history, &change);
         }
+    }
+    if (last_revision > revision) { // no write has followed the jump
+        kv->history.jump_end = last_revision;
     }
     return true;
 }

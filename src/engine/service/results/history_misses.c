@@ -51,6 +51,19 @@ void history_misses_note(struct history_misses *misses,
     }
 }
 
+enum cs_status history_misses_refuse_skipped(const struct kv *kv,
+                                             uint64_t revision,
+                                             struct error *out_why)
+{
+    (void)error_set(out_why,
+                    "revision %llu belongs to lost data: the cluster has continued from "
+                    "an older copy, and skipped it. Name a revision from before that "
+                    "copy, or from %llu on",
+                    (unsigned long long)revision,
+                    (unsigned long long)kv_history(kv)->jump_end);
+    return CS_CHANGES_LOST;
+}
+
 /*
  * The age of the oldest change whose previous state can be read. Log time omits downtime, and the
  * timeline has gaps, so each gives a lower bound.

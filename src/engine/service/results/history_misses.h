@@ -41,6 +41,11 @@ void history_misses_note(struct history_misses *misses,
                          enum miss_kind kind,
                          uint64_t revision);
 
+/* Says why a revision that a jump has skipped (M8) cannot be used. Returns the status. */
+enum cs_status history_misses_refuse_skipped(const struct kv *kv,
+                                             uint64_t revision,
+                                             struct error *out_why);
+
 /* For a node with an etcd port. Leaves `out` unchanged if there is no reason to warn. */
 void history_misses_warn(const struct history_misses *misses,
                          const struct replica *replica,

@@ -9,6 +9,7 @@
 #include "engine/kv/pace.h"
 #include "engine/kv/store/list_page.h"
 #include "engine/replica/inspect.h"
+#include "engine/service/results/history_misses.h"
 #include "engine/service/results/undo_reads.h"
 #include "protocol/wire/auth_change.h"
 #include "protocol/wire/client_response.h"
@@ -62,8 +63,12 @@ static void choose_revision(const struct kv *kv,
     }
     const uint64_t oldest = find_oldest(kv, read);
     response->current_revision = current;
-    if (wanted >= oldest && wanted <= current) {
+    const bool is_skipped = history_is_skipped(kv_history(kv), wanted);
+    if (wanted >= oldest && wanted <= current && !is_skipped) {
         response->revision = wanted;
+    } else if (read->past.revision != 0 && is_skipped) {
+        response->result.status = history_misses_refuse_skipped(kv, wanted, message);
+        response->oldest_revision = kv_history(kv)->jump_end;
     } else if (read->past.revision > current) {
         response->result.status = CS_FUTURE_REVISION;
         (void)error_set(message,

@@ -3,6 +3,7 @@
 #include "base/extremes.h"
 #include "engine/kv/history/history.h"
 #include "engine/kv/undo/plan.h"
+#include "engine/service/results/history_misses.h"
 
 #include <inttypes.h>
 
@@ -46,6 +47,14 @@ static enum cs_status check_revisions(const struct kv *kv,
             why, "revision %" PRIu64 " is in the future: the cluster is at %" PRIu64,
             newest, kv_revision(kv));
         return CS_FUTURE_REVISION;
+    }
+    const uint64_t named[] = {query->until, query->as_of,
+                              query->backup == NULL ? query->since : 0};
+    for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
+        if (history_is_skipped(kv_history(kv), named[i])) {
+            response->oldest_revision = kv_history(kv)->jump_end;
+            return history_misses_refuse_skipped(kv, named[i], why);
+        }
     }
     if (query->backup == NULL && query->since < oldest) {
         response->oldest_revision = oldest;

@@ -255,6 +255,16 @@ void watches_end(struct watches *watches,
     finish(watches, watcher, &response);
 }
 
+/* A watch of etcd's API names the revision after `since`, which may be the end of the jump. */
+bool watcher_is_from_gap(const struct watches *watches, const struct watcher *watcher)
+{
+    const struct history *history = watches_history(watches);
+    const struct watching *watching = &watcher->watching;
+    return watching->has_since && history_is_skipped(history, watching->since) &&
+           (watcher->is_etcd ? history_is_skipped(history, watching->since + 1)
+                             : watching->is_every);
+}
+
 void watches_end_lost(struct watches *watches, struct watcher *watcher)
 {
     const struct kv *kv = replica_state(watches->replica);
@@ -275,6 +285,9 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher)
         // Clients read at this revision, so it is in the future only if the current one is lost.
         if (oldest > kv_revision(kv) && watcher->sent_revision + 1 < kv_revision(kv)) {
             oldest = kv_revision(kv);
+        }
+        if (watcher_is_from_gap(watches, watcher)) {
+            oldest = kv_history(kv)->jump_end;
         }
         response.oldest_revision = mark > oldest ? mark : oldest;
     }

@@ -298,6 +298,49 @@ static void begin_etcd(const struct watches *watches, struct watcher *watcher)
     watcher->is_lost = mark > 0 && watcher->sent_revision < mark - 1;
 }
 
+/* The client gets a reset, and then all keys. */
+static void start_over(struct watches *watches, struct watcher *watcher)
+{
+    resync_begin(watcher, 0, WATCH_EVENT_RESET);
+    watcher->sent_revision = kv_revision(replica_state(watches->replica));
+    watches_subscribe(watches, watcher);
+}
+
+/*
+ * Handles a client that may know changes which were lost before a jump (M8). One that resyncs may
+ * know them although its revision precedes the gap. False: the watcher is not affected.
+ */
+static bool maybe_cross_jump(struct watches *watches, struct watcher *watcher)
+{
+    if (watcher_is_from_gap(watches, watcher)) {
+        watcher->is_lost = true;
+        return true;
+    }
+    const struct watching *watching = &watcher->watching;
+    if (watcher->is_etcd || watching->is_every || !watching->has_since ||
+        watching->since >= watches_history(watches)->jump_end) {
+        return false;
+    }
+    start_over(watches, watcher);
+    return true;
+}
+
+/* Clients may have resumed between the start of the cluster and its jump. */
+static void maybe_note_jump(struct watches *watches)
+{
+    if (watches->jump_end == watches_history(watches)->jump_end) {
+        return;
+    }
+    watches->jump_end = watches_history(watches)->jump_end;
+    struct watcher *watcher = NULL;
+    TAILQ_FOREACH(watcher, &watches->all, all_links)
+    {
+        if (watcher->has_begun && maybe_cross_jump(watches, watcher)) {
+            watches_move(watches, watcher, &watches->due);
+        }
+    }
+}
+
 static void begin(struct watches *watches, struct watcher *watcher)
 {
     const struct history *history = watches_history(watches);
@@ -311,10 +354,11 @@ static void begin(struct watches *watches, struct watcher *watcher)
     if (watcher->is_etcd) {
         begin_etcd(watches, watcher);
     }
+    if (maybe_cross_jump(watches, watcher)) {
+        return;
+    }
     if (watcher->watching.has_since && watcher->sent_revision == 0 && !watcher->is_etcd) {
-        resync_begin(watcher, 0, WATCH_EVENT_RESET);
-        watcher->sent_revision = revision;
-        watches_subscribe(watches, watcher);
+        start_over(watches, watcher);
     } else if (watcher->sent_revision >= revision) {
         watches_subscribe(watches, watcher);
     } else if (watcher->sent_revision < history->floor) {
@@ -487,6 +531,7 @@ void watches_flush(struct watches *watches)
     if (watches->count == 0 || !watches_can_serve(watches)) {
         return;
     }
+    maybe_note_jump(watches);
     check_slow(watches);
     if (replica_now_ms(watches->replica) >= watches->serve_ms) {
         serve_due(watches);

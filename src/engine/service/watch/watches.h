@@ -105,6 +105,7 @@ struct watches {
     struct subscriptions connections;
     struct chains chains;
     struct burst burst;
+    uint64_t jump_end;        // of the history, when the watchers were last checked (M8)
     uint64_t recovered_bytes; // held by all recoveries
     int64_t work;             // budget left in this turn, in units of about 0.1 us
     int64_t resync_work;      // budget for resyncs; negative after an overrun
@@ -206,6 +207,8 @@ void watches_end(struct watches *watches,
                  struct watcher *watcher,
                  enum cs_status status,
                  const char *message);
+/* True if it needs every change after a revision that a jump has skipped (M8). */
+bool watcher_is_from_gap(const struct watches *watches, const struct watcher *watcher);
 /* Ends it with CS_CHANGES_LOST. */
 void watches_end_lost(struct watches *watches, struct watcher *watcher);
 /* Returns true if it has ended the watch, because its caller has been revoked. */
