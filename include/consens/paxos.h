@@ -320,6 +320,7 @@ struct paxos_view {
     cs_slot sync_length; // leader: S_b
     bool can_propose;    // leader, phase 1 done, window open, not handing over
     bool wants_entry;    // leader: any entry, to test the members' disks (Z12)
+    bool needs_jump;     // leader: its next entry must raise the revision (M8)
     bool knows_members;  // it has had a leader, or has heard a member that had one
     uint32_t members;    // mask, in paxos_latest_of(); before forming, the founders
     uint32_t voters;     // those of them that have a vote

@@ -63,6 +63,8 @@ struct paxos_config {
     uint32_t member_count;      // the highest index in use, plus one
     uint32_t started;           // 1 once START is durable; no voting before that (C8)
     uint32_t is_joining;        // 1: this node is a learner and does not vote (M1)
+    uint32_t is_adopted;        // 1: this node may lack decided entries, but votes (M8)
+    uint32_t unused;
     uint32_t node[PAXOS_MEMBERS_MAX];  // by member index
     uint32_t named[PAXOS_MEMBERS_MAX]; // 0; in old data, the appointing round (Z19)
     struct paxos_id incarnation[PAXOS_MEMBERS_MAX]; // by member index
@@ -250,8 +252,8 @@ struct paxos_promise {
     struct paxos_digest length_chain;
     cs_slot decided;
     struct paxos_digest decided_chain;
-    uint32_t abstains; // 1: no vote (P5, M1); only `decided` counts
-    uint32_t unused;
+    uint32_t abstains;          // 1: no vote (P5, M1); only `decided` counts
+    uint32_t is_adopted;        // 1: its log may lack decided entries (M8)
     struct paxos_config config; // of `accepted`; all zero in generation 0 (Z1)
 };
 

@@ -262,6 +262,14 @@ static void judge_config(struct monitor *monitor)
         return;
     }
     uint32_t kind = monitor->step->effects->persist.kind;
+    if (after->is_adopted < before->is_adopted) {
+        struct paxos_config rest = *after;
+        rest.is_adopted = before->is_adopted;
+        EXPECT(monitor, RULE_M8,
+               kind == PAXOS_PERSIST_CONFIG && memcmp(before, &rest, sizeof rest) == 0,
+               "an adoption ends with a record of kind %u, or changes the members", kind);
+        return;
+    }
     bool is_first = id_is_none(before->cluster_id);
     if (before->started != 0 || (is_first && after->is_joining != 0)) {
         spec_roster_judge_config(monitor);

@@ -54,6 +54,7 @@ struct fleet {
     uint32_t name_count;
     uint32_t address_count;
     bool has_moved;          // a member, and not all others know it yet
+    bool has_gone_alone;     // an heir has continued the cluster (M8)
     bool has_edited;         // settings were edited for a move
     uint32_t trap_permille;  // of the steps of a change that a fault follows at once
     struct machine *trapped; // it has just made such a step

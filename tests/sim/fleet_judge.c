@@ -5,6 +5,8 @@
 #include "sim/fleet.h"
 #include "sim/server.h"
 
+#include "engine/replica/origin.h"
+
 #include "base/extremes.h"
 #include "engine/paxos/timers.h"
 
@@ -107,6 +109,7 @@ static void judge_leading(struct fleet *fleet,
 static void note_alone(struct fleet *fleet, struct fleet_host *host)
 {
     FLEET_SAW(fleet, ALONE);
+    fleet->has_gone_alone = fleet->has_gone_alone || host->is_heir;
     host->is_stray = !host->is_heir;
     host->is_heir = false;
 }
@@ -326,6 +329,11 @@ judge_answer(void *context, const struct machine *machine, const struct response
     } else if (call->read_of == 0 && status == CS_CREATED) {
         call->revision = reply->revision;
         fleet->acknowledged = ticket;
+        if (fleet->has_gone_alone &&
+            reply->revision <= origin_next_revision(0, WALL_US)) {
+            FLEET_FAIL(fleet, "M8", "%s acknowledges a write before the jump",
+                       machine_label(machine));
+        }
     } else if (call->read_of == 0) {
         call->is_refused = status_applied(status) != CS_APPLIED_UNKNOWN;
     }

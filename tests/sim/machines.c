@@ -172,6 +172,12 @@ static void make_service(struct machine *machine)
     machine->service = service_new(machine->replica, &settings, &callbacks);
 }
 
+/* It stands still, so that a second jump finds the revision ahead of it (M8). */
+static uint64_t read_wall_us(void)
+{
+    return WALL_US;
+}
+
 struct replica_settings machine_draw_settings(struct machine *machine,
                                               const struct wal_recovery *recovery)
 {
@@ -207,6 +213,7 @@ struct replica_settings machine_draw_settings(struct machine *machine,
         .history_bytes = PAYLOAD_BYTES,
         .batch_bytes_max = PAYLOAD_BYTES,
         .snapshot_slots = machines->snapshot_slots,
+        .wall_us = read_wall_us,
     };
     struct paxos_settings *core = &settings.core;
     machines_adjust_settings(machines, &settings);
@@ -329,6 +336,10 @@ static void start(struct machine *machine)
             fail(machine, "I21", recovery.message);
         }
         return;
+    }
+    if (machines->adopts && recovery.core.config.started != 0 &&
+        recovery.core.config.is_joining == 0 && random_permille(&machines->random, 500)) {
+        recovery.core.config.is_adopted = 1;
     }
     static struct address_book book; // replica_new() copies it
     uint32_t member_count = wiring_open_book(machine, &recovery.core.config, &book);

@@ -117,6 +117,7 @@ struct machines {
     bool is_calm;         // no frame is lost or late
     bool is_quick;        // each frame and each commit takes one turn
     bool are_servers;     // they have the sizes and timers of server.h
+    bool adopts;          // members may start as adopted directories (M8)
     const char *etcd_url; // NULL: they do not offer etcd's API
     uint32_t idle_heartbeat_ms;
     uint32_t patience_min_ms;

@@ -297,6 +297,7 @@ static void begin(struct fleet *fleet, struct world *world)
     uint32_t count = COUNTS[random_below(random, sizeof COUNTS / sizeof *COUNTS)];
     world->swarm.node_count = fleet->name_count = fleet->address_count = count;
     machines_init(machines, world, count);
+    machines->adopts = world->seed % 3 == 0;
     machines->hooks = fleet_hooks(fleet);
     machines->snapshot_slots = random_permille(random, 300) ? 25 : 0;
     machines->idle_heartbeat_ms = random_permille(random, 800) ? 200 : 0;

@@ -286,7 +286,8 @@ static void pack_frame_again(struct cs_buffer *out)
     case WIRE_RENEWED:
         wire_pack_renewed(out, &frame.renewed);
         return;
-    case WIRE_CORE_CHANGED: // it unpacks as WIRE_CORE
+    case WIRE_CORE_CHANGED: // these unpack as WIRE_CORE
+    case WIRE_CORE_ADOPTED:
         break;
     }
     fail();

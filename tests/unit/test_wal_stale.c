@@ -226,6 +226,7 @@ static void a_person_may_take_a_copy_as_it_is(void **state)
     fixture->settings.adopts = true;
     fixture->settings.member_index = 1;
     log_fixture_open(fixture);
+    fixture->twin->config.is_adopted = 1;
     log_fixture_assert_recovered(fixture); // no guest
     struct paxos_id member = fixture->twin->config.incarnation[1];
     assert_int_equal(fixture->recovery.incarnation.high, member.high);
@@ -234,6 +235,7 @@ static void a_person_may_take_a_copy_as_it_is(void **state)
     log_fixture_restart(fixture);
     log_fixture_assert_recovered(fixture);
     assert_int_equal(fixture->recovery.incarnation.low, member.low);
+    assert_int_equal(fixture->recovery.core.config.is_adopted, 1); // until the jump (M8)
 }
 
 /* The incarnation that the directory was made with, which names it again. */
@@ -249,6 +251,7 @@ static void the_first_directory_of_a_seat_may_be_taken_as_it_is(void **state)
     stale_disk_copy(fixture);
     fixture->settings.fresh_incarnation.low = FRESH;
     fixture->settings.adopts = true;
+    fixture->twin->config.is_adopted = 1;
     log_fixture_open(fixture);
     log_fixture_assert_recovered(fixture);
     assert_int_equal(fixture->recovery.incarnation.low, first.low);

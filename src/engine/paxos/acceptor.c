@@ -40,6 +40,7 @@ static void send_promise(struct paxos_core *core, const struct paxos_message *me
         out->promise.length_chain = out->promise.decided_chain;
         return;
     }
+    out->promise.is_adopted = core->config.is_adopted;
     out->promise.accepted = core->accepted;
     out->promise.length = core->log.length;
     out->promise.length_chain = log_chain_at(&core->log, core->log.length);
@@ -127,6 +128,7 @@ void acceptor_note_decided(struct paxos_core *core, cs_slot decided)
     // A slot counts as decided here only once its entry is here (A6).
     cs_slot known = decided < core->log.length ? decided : core->log.length;
     core->log.decided = larger(known, core->log.decided);
+    core->stream.decided = larger(known, core->stream.decided);
 }
 
 bool acceptor_append(struct paxos_core *core,

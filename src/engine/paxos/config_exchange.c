@@ -91,6 +91,7 @@ static void maybe_go_alone(struct paxos_core *core)
     config->incarnation[own] = incarnation;
     config->founders = config->generation > 0 ? incarnation.high ^ incarnation.low : 0;
     config->is_joining = 0;
+    config->is_adopted = 1; // the original may have gone on (M8)
     core->role = PAXOS_FOLLOWER;
     core->election.fast_rounds = FAST_ROUNDS;
     core->election.round_end_ms = core->now_ms;

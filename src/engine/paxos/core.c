@@ -571,6 +571,7 @@ void paxos_step(struct paxos_core *core,
         receive_tick(core);
         leader_pump(core);
         reads_pump(core);
+        adoption_maybe_end(core);
     }
     offer_tell_pull(core);
     effects->after_sync_token = core->last_token;

@@ -383,6 +383,15 @@ void proposer_step_down(struct paxos_core *core,
                         struct paxos_ballot because,
                         uint32_t trace_kind);
 
+/* ---- adoption.c ---- */
+bool adoption_needs_jump(const struct paxos_core *core);
+/* Call it for each promise that counts. False: this node has given up its ballot instead. */
+bool adoption_admit_promise(struct paxos_core *core, const struct paxos_message *message);
+/* Call it before a leader appends an entry. */
+void adoption_note_proposal(struct paxos_core *core);
+/* Call it at the end of a step. It may use the step's record. */
+void adoption_maybe_end(struct paxos_core *core);
+
 /* ---- leader.c ---- */
 void leader_become(struct paxos_core *core);
 void leader_start_stream(struct paxos_core *core, uint32_t member);

@@ -211,6 +211,7 @@ void known_members_install(struct paxos_core *core, const struct paxos_config *c
     }
     struct paxos_config own = config->generation > 0 ? *config : core->config;
     own.is_joining = core->config.is_joining;
+    own.is_adopted = core->config.is_adopted;
     if (own.is_joining == 0) {
         trace_changes(core, &own);
     }

@@ -69,6 +69,7 @@ void leader_propose(struct paxos_core *core, const struct paxos_event *event)
     if (core->log.length == core->log.decided) {
         core->proposer.commit_progress_ms = core->now_ms;
     }
+    adoption_note_proposal(core);
     struct paxos_entry entry = event->entry;
     entry.slot = core->log.length + 1;
     entry.time_ms = paxos_log_time(core, core->now_ms);

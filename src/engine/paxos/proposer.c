@@ -89,6 +89,8 @@ void proposer_take_over(struct paxos_core *core)
     core->proposer = (struct proposer){.phase = PHASE_COLLECT,
                                        .earlier_length = earlier_length,
                                        .ballot = ballot,
+                                       .adopted = core->config.is_adopted
+                                                  << core->settings.member_index,
                                        .progress_ms = core->now_ms,
                                        .handover_target = NO_MEMBER};
     forget_peers(core);
@@ -418,6 +420,9 @@ void proposer_receive_promise(struct paxos_core *core,
     }
     if (!is_for_us(core, message)) {
         return; // that Config has ended the ballot
+    }
+    if (!adoption_admit_promise(core, message)) {
+        return;
     }
     peer->promise = *promise;
     peer->has_promised = true;

@@ -190,6 +190,7 @@ struct peer {
     // phase 1
     bool has_promised;
     struct paxos_promise promise;
+    uint64_t promise_boot; // of the process that sent it
     uint64_t prepare_sent_ms;
     // phase 2
     bool is_streaming; // a stream to it is open
@@ -268,6 +269,7 @@ struct proposer {
     struct paxos_ballot ballot;
     uint64_t progress_ms;
     bool own_promise_durable;
+    uint32_t adopted; // mask: members that promised as adopted directories (M8)
     uint32_t best_member;
     struct pending_change pending_change;
     struct paxos_config config; // of this ballot, once the best log is chosen
@@ -327,10 +329,12 @@ struct follower_stream {
     uint64_t expected;   // sequence
     uint64_t read_round; // highest seen under this ballot
     uint64_t round_acked;
-    cs_slot vote;      // the leader's log is on its disk up to here (A12)
-    bool wants_ack;    // send Accepted as soon as that is allowed
-    uint64_t asked_ms; // last request for Prepare
-    uint64_t asked_id; // the stream at that time
+    cs_slot sync_length; // S_b
+    cs_slot decided;     // the highest that its leader has reported, and this log holds
+    cs_slot vote;        // the leader's log is on its disk up to here (A12)
+    bool wants_ack;      // send Accepted as soon as that is allowed
+    uint64_t asked_ms;   // last request for Prepare
+    uint64_t asked_id;   // the stream at that time
 };
 
 struct election {

@@ -20,13 +20,16 @@ static void fetch_rest(struct paxos_core *core)
     staging->fetch_sent_ms = core->now_ms;
 }
 
-static void
-enter_stream(struct paxos_core *core, struct paxos_ballot ballot, uint64_t stream)
+static void enter_stream(struct paxos_core *core,
+                         struct paxos_ballot ballot,
+                         uint64_t stream,
+                         cs_slot sync_length)
 {
     // A stream's Accepts extend a whole log that was accepted under its ballot (A3).
     CHECK(ballot_equal(core->accepted, ballot));
     CHECK(!core->repair.is_active);
     core->stream.id = stream;
+    core->stream.sync_length = sync_length;
     core->stream.expected = 1;
     core->stream.wants_ack = true;
     core->fetch.is_active = false; // the stream delivers the rest
@@ -60,7 +63,7 @@ static void install_or_fetch(struct paxos_core *core)
         acceptor_ask_prepare(core, core_member_of(core, core->promised));
         return;
     }
-    enter_stream(core, staging->ballot, staging->stream);
+    enter_stream(core, staging->ballot, staging->stream, staging->sync_length);
     acceptor_note_decided(core, staging->decided);
     if (is_first) { // after a crash, the node must not return to the past (U13)
         core->effects->persist.decided = core->log.decided;
@@ -157,7 +160,7 @@ static void extend(struct paxos_core *core, const struct paxos_message *message)
         return;
     }
     // accepted == b implies that the log already reaches S_b (I5): nothing is missing.
-    enter_stream(core, message->ballot, sync->stream);
+    enter_stream(core, message->ballot, sync->stream, sync->sync_length);
     acceptor_note_decided(core, sync->decided);
     acceptor_maybe_ack(core);
 }

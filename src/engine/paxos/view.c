@@ -67,6 +67,7 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         .sync_length = core->role == PAXOS_LEADER ? core->proposer.sync_length : 0,
         .can_propose = leader_can_propose(core, 0),
         .wants_entry = member_health_wants_entry(core),
+        .needs_jump = adoption_needs_jump(core),
         .knows_members = core->exchange.is_called || core->accepted.round != 0 ||
                          core->config.generation > 0,
         .members = known_members_in_config(core),

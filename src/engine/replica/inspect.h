@@ -55,7 +55,11 @@ struct replica_settings {
     uint64_t snapshot_part_bytes; // sent to a peer in one frame: n * 4 KiB; 0: 1 MiB
     uint64_t state_bytes_max;     // the memory limit of kv_bytes() (S9); 0: none
     uint64_t quota_bytes; // etcd's limit, which excludes kv_etcd_quota_bytes(); 0: none
-    uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
+    uint32_t checkpoint_slots; // between comparisons of states; 0: CHECKPOINT_SLOTS
+    // After an adoption the revision rises by `jump`, or else to a number from the clock (M8).
+    bool has_jump;
+    uint64_t jump;
+    uint64_t (*wall_us)(void);    // Unix time. NULL: the clock counts as not set
     const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
     const char *takeover_advice;  // why that waits, or ""; the node keeps it current
     struct rejoin rejoin;         // the replica updates its copy

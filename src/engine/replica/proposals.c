@@ -8,6 +8,7 @@
 #include "engine/paxos/log_time.h"
 #include "engine/paxos/sync_times.h"
 #include "engine/replica/internal.h"
+#include "engine/replica/origin.h"
 
 enum {
     ASK_AGAIN_BEATS = 4,      // heartbeats between requests for an empty slot
@@ -187,6 +188,43 @@ bool replica_supports(const struct replica *replica, const struct command *comma
     return level >= LEVEL_OWN || level >= kv_level_needed(replica->kv, command);
 }
 
+/* ---- the jump after an adoption (M8) ---- */
+
+static bool must_jump(const struct replica *replica)
+{
+    const struct replica_settings *settings = &replica->settings;
+    return replica->view.needs_jump && (!settings->has_jump || settings->jump > 0);
+}
+
+/* The revision after the jump; 0: the clock is not set. */
+static uint64_t find_jump_end(const struct replica *replica)
+{
+    const struct replica_settings *settings = &replica->settings;
+    uint64_t revision = kv_revision(replica->kv);
+    if (settings->has_jump) {
+        uint64_t room = minus(ORIGIN_REVISION_MAX, revision);
+        return revision + smaller(settings->jump, room);
+    }
+    uint64_t wall_us = settings->wall_us != NULL ? settings->wall_us() : 0;
+    return origin_is_clock_set(wall_us) ? origin_next_revision(revision, wall_us) : 0;
+}
+
+/* The jump starts from the revision at the end of the log, so it waits until that is applied. */
+static void maybe_jump(struct replica *replica)
+{
+    if (!must_jump(replica) || !replica->view.can_propose ||
+        replica->applied < replica->view.length) {
+        return;
+    }
+    uint64_t revision = find_jump_end(replica);
+    if (revision != 0) {
+        struct cs_buffer payload = {0};
+        jump_pack(&payload, revision);
+        replica->levels.ballot = replica->view.promised; // a jump raises the level, too
+        replica->levels.proposed_slot = effects_propose(replica, &payload, 0);
+    }
+}
+
 /* ---- end of a turn ---- */
 
 /*
@@ -251,8 +289,8 @@ uint64_t proposals_next_expiry_ms(const struct replica *replica)
 }
 
 /*
- * Asks for an empty slot if only that can settle writes (inflight.c), or if a snapshot is wanted
- * and the log has no slot to save.
+ * Asks for an empty slot if only that can settle writes (inflight.c), if a snapshot is wanted
+ * and the log has no slot to save, or to end an adoption (M8).
  */
 static void ask_for_slot(struct replica *replica)
 {
@@ -264,7 +302,8 @@ static void ask_for_slot(struct replica *replica)
     bool is_empty = (replica->applied == begin && replica->saving.is_wanted) ||
                     (replica->applied == replica->saving.base.slot &&
                      (replica->space.budget.wants_snapshot || replica->saving.is_flawed));
-    is_empty = is_empty && replica->now_ms >= inflight->ask_at_ms;
+    is_empty = (is_empty || paxos_config_of(replica->core)->is_adopted != 0) &&
+               replica->now_ms >= inflight->ask_at_ms;
     if (!is_needed && !is_empty) {
         return;
     }
@@ -298,9 +337,12 @@ void replica_flush_writes(struct replica *replica)
     }
     if (replica_is_candidate(replica)) {
         renewals_note_queued(replica);
-        maybe_raise_level(replica);
-        if (!replica_awaits_level(replica)) {
-            propose_queue(replica);
+        maybe_jump(replica);
+        if (!must_jump(replica)) {
+            maybe_raise_level(replica);
+            if (!replica_awaits_level(replica)) {
+                propose_queue(replica);
+            }
         }
         renewals_note_left(replica);
     } else {

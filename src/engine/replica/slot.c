@@ -10,11 +10,12 @@ void slot_begin(struct slot_run *run,
                 struct cs_view payload)
 {
     uint32_t level = 0;
+    uint64_t revision = 0;
     run->kv = kv; // the group is large, and needs no clearing
     run->time_ms = entry->time_ms;
     run->reader = (struct reader){0};
     run->left_count = run->group_count = run->applied_count = 0;
-    if (!level_unpack(payload, &level)) {
+    if (!level_unpack(payload, &level) && !jump_unpack(payload, &revision)) {
         (void)batch_open(payload, &run->reader, &run->left_count);
     }
     run->needed_level = level > LEVEL_OWN ? level : 0;
@@ -23,6 +24,9 @@ void slot_begin(struct slot_run *run,
     }
     if (!run->reader.has_failed) {
         kv_raise_level(kv, level);
+        if (revision != 0) {
+            kv_jump_to(kv, revision);
+        }
         kv_expire(kv, entry->time_ms);
     }
 }

@@ -1,6 +1,6 @@
 /*
- * slot.h - applies the payload of one slot to a state: a batch of commands, or an increase of the
- * cluster level (K3). Both a running node and `consens recover` use it.
+ * slot.h - applies the payload of one slot to a state: a batch of commands, an increase of the
+ * cluster level (K3), or a jump of the revision (M8). A running node and `consens recover` use it.
  *
  * Thread: that of the state.
  */
@@ -33,7 +33,7 @@ struct slot_run {
     struct response response;
 };
 
-/* Raises the level if the slot does, and removes the keys that have expired (K1). */
+/* Raises the level or the revision if the slot does, and removes the keys that have expired (K1). */
 void slot_begin(struct slot_run *run,
                 struct kv *kv,
                 const struct paxos_entry *entry,

@@ -167,7 +167,7 @@ static void put_members(uint8_t *at, const struct paxos_config *config)
  *   24   4  1: the cluster has started (C8)
  *   28   4  1: this node is a learner (M1)
  *   32  28  node number of each member, 4 bytes each
- *   60   4  zero
+ *   60   4  1: this directory was adopted, and no leader has decided a new entry since (M8)
  *   64 112  incarnation of each member, 16 bytes each
  *  176      for each member 32 bytes:
  *              0   8  boot: the highest that its member has reported (G3)
@@ -195,7 +195,7 @@ void record_pack_state(uint8_t *to,
     for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         field_put_u32(&at, config->node[i]);
     }
-    field_put_u32(&at, 0);
+    field_put_u32(&at, config->is_adopted);
     for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         field_put_id(&at, config->incarnation[i]);
     }
@@ -241,7 +241,7 @@ bool record_unpack_state(struct cs_view state,
     for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         out_config->node[i] = field_take_u32(&at);
     }
-    (void)field_take_u32(&at);
+    out_config->is_adopted = field_take_u32(&at);
     for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         out_config->incarnation[i] = field_take_id(&at);
     }
@@ -252,7 +252,7 @@ bool record_unpack_state(struct cs_view state,
         out_config->named[i] = field_take_u32(&at);
     }
     return out_config->member_count <= PAXOS_MEMBERS_MAX && out_config->started <= 1 &&
-           out_config->is_joining <= 1 &&
+           out_config->is_joining <= 1 && out_config->is_adopted <= 1 &&
            (state.bytes == RECORD_STATE_BYTES || take_members(at, out_config));
 }
 

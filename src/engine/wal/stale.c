@@ -205,6 +205,7 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
     if (out->is_adopted) {
         struct paxos_id member = config->incarnation[wal_find_index(wal, config)];
         config->is_joining = 0;
+        config->is_adopted = 1; // durable with the superblock that hides the copy (M8)
         wal->superblock.member = member;
         if (id_equal(member, wal->superblock.incarnation)) {
             wal->superblock.member = (struct paxos_id){0}; // means: the incarnation

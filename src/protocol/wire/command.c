@@ -13,6 +13,7 @@
  *   element  94 origin_index origin_boot request_id command
  *   batch    dd count(4, big endian) element...               the payload of a slot
  *   level    an integer from 2 on                             the payload that raises the level
+ *   jump     91 revision                                      the payload that raises the revision
  *
  * The plain form is the shortest, so it is used whenever it can express the write.
  * The writes of USER_OPS and erase have it, too: they cannot be steps of a transaction.
@@ -337,4 +338,20 @@ bool level_unpack(struct cs_view payload, uint32_t *out_level)
     uint32_t level = (uint32_t)reader_take_u64(&reader, UINT32_MAX);
     *out_level = reader_end(&reader) && level > LEVEL_FIRST ? level : 0;
     return *out_level != 0;
+}
+
+void jump_pack(struct cs_buffer *out, uint64_t revision)
+{
+    CHECK(revision > 0 && revision <= INT64_MAX);
+    writer_put_array(out, 1);
+    writer_put_u64(out, revision);
+}
+
+bool jump_unpack(struct cs_view payload, uint64_t *out_revision)
+{
+    struct reader reader = reader_over(payload, true);
+    (void)reader_take_array(&reader, 1, 1);
+    uint64_t revision = reader_take_u64(&reader, INT64_MAX);
+    *out_revision = reader_end(&reader) ? revision : 0;
+    return *out_revision != 0;
 }

@@ -60,5 +60,8 @@ bool batch_take(struct reader *reader,
 /* The payload of a slot that raises the cluster level (K3). False: it is another payload. */
 void level_pack(struct cs_buffer *out, uint32_t level);
 bool level_unpack(struct cs_view payload, uint32_t *out_level);
+/* Likewise for a slot that raises the revision to this one, after an adoption (M8). */
+void jump_pack(struct cs_buffer *out, uint64_t revision);
+bool jump_unpack(struct cs_view payload, uint64_t *out_revision);
 
 #endif

@@ -9,6 +9,7 @@
  *     entry  time_ms type digest(2) payload   only in ACCEPT_SYNC, ACCEPT and ENTRIES
  *            A Config message ends with the member info: one bin, see member_info.c
  *   CORE_CHANGED   the same, with the rest of the message's Config, its problem or its ticket
+ *   CORE_ADOPTED   a Promise with is_adopted: as CORE_CHANGED, but of any generation
  *   FORWARD  from to cluster_id(2) boot sequence ballot(3) batch
  *   REFUSED  from to cluster_id(2) boot sequence status request_id...
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
@@ -174,13 +175,15 @@ static void
 start_core(struct cs_buffer *out, const struct paxos_message *message, size_t more)
 {
     CHECK(message->type >= 1 && message->type < PAXOS_MESSAGE_TYPES);
-    bool is_changed = core_fields_has_change(message);
+    enum wire_kind kind = core_fields_has_change(message) ? WIRE_CORE_CHANGED : WIRE_CORE;
+    if (message->type == PAXOS_PROMISE && message->promise.is_adopted != 0) {
+        kind = WIRE_CORE_ADOPTED;
+    }
     struct fields header = core_fields_of_header();
     struct fields fields = core_fields_of_type(message->type);
     struct fields rest =
-        is_changed ? core_fields_of_change(message->type) : (struct fields){0};
-    start_frame(out, is_changed ? WIRE_CORE_CHANGED : WIRE_CORE,
-                1 + header.count + fields.count + rest.count + more);
+        kind != WIRE_CORE ? core_fields_of_change(message->type) : (struct fields){0};
+    start_frame(out, kind, 1 + header.count + fields.count + rest.count + more);
     writer_put_u64(out, message->type);
     fields_put(out, header, message);
     fields_put(out, fields, message);
@@ -392,15 +395,19 @@ unpack_core(struct reader *reader, uint64_t kind, size_t left, struct wire_frame
     memset(message, 0, sizeof(*message));
     message->entries = frame->entries;
     message->type = (uint32_t)reader_take_u64(reader, PAXOS_MESSAGE_TYPES - 1);
-    if (message->type == 0) {
+    if (message->type == 0 ||
+        (kind == WIRE_CORE_ADOPTED && message->type != PAXOS_PROMISE)) {
         return WIRE_MALFORMED;
+    }
+    if (kind == WIRE_CORE_ADOPTED) {
+        message->promise.is_adopted = 1;
     }
     bool is_changed = kind == WIRE_CORE_CHANGED;
     bool has_infos = message->type == PAXOS_CONFIG;
     struct fields header = core_fields_of_header();
     struct fields fields = core_fields_of_type(message->type);
     struct fields rest =
-        is_changed ? core_fields_of_change(message->type) : (struct fields){0};
+        kind != WIRE_CORE ? core_fields_of_change(message->type) : (struct fields){0};
     size_t fixed = 1 + header.count + fields.count + rest.count + (has_infos ? 1 : 0);
     if (left < fixed || (left - fixed) % ENTRY_FIELDS != 0 ||
         (left - fixed) / ENTRY_FIELDS > LIMIT_MESSAGE_ENTRIES) {
@@ -502,6 +509,7 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
     switch (kind) {
     case WIRE_CORE:
     case WIRE_CORE_CHANGED:
+    case WIRE_CORE_ADOPTED:
         frame->kind = WIRE_CORE;
         return unpack_core(reader, kind, left, frame);
     case WIRE_FORWARD:
