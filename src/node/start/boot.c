@@ -5,6 +5,7 @@
 #include "base/entropy.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "config/etcd/table.h"
 #include "config/outgoing.h"
 #include "engine/kv/records/record.h"
@@ -124,6 +125,16 @@ static void log_adoption(const struct engine *engine)
     }
 }
 
+/* True if the node may have to take its next revision from a clock that is not set (M8). */
+static bool lacks_clock(const struct engine *engine)
+{
+    const struct paxos_config *config = &engine->recovery.core.config;
+    uint32_t own = 1u << engine->membership.layout.address_book.own_index;
+    bool may_go_alone = config->is_joining != 0 && paxos_config_voters(config) == own;
+    return (config->is_adopted != 0 || may_go_alone) &&
+           engine->settings->jump[0] == '\0' && !origin_is_clock_set(clock_wall_us());
+}
+
 static void fill_wal_settings(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
@@ -173,6 +184,14 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
     if (recovery->fault_count > 0 && engine_count_members(engine) == 1) {
         halt_message_unrepairable(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
+    }
+    if (lacks_clock(engine)) {
+        (void)error_set(
+            out_error,
+            "%s may be out of date, so its revision must rise to a number from "
+            "the clock, but the clock is not set. Set it, and start the node again",
+            engine->settings->data_directory);
+        return ENGINE_EXIT_OS_ERROR;
     }
     log_adoption(engine);
     halt_message_stale_start(engine);
@@ -394,6 +413,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .history_retention_ms = engine->settings->history_retention_ms,
         .history_retention_revisions = engine->settings->retention_revisions,
         .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
+        .wall_us = clock_wall_us,
         .quota_bytes = engine->settings->as_etcd.quota_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
@@ -409,6 +429,8 @@ static void create_replica(struct engine *engine, const struct kv *kv)
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
+    settings.has_jump =
+        text_parse_u64(view_of_text(engine->settings->jump), &settings.jump);
     if (starting_has(engine->starting, WAS_STAGED)) {
         settings.rejoin.is_applying = true;
         settings.rejoin.former = engine->starting->former;
