@@ -3,6 +3,7 @@
 
 data.py write ENDPOINT              fills an empty cluster, prints as JSON what must be found again
 data.py check ENDPOINT JSON.xz [N]  prints each difference; N keys were added since (0)
+data.py check-adopted ...           the same after an adoption, which has raised the store's revision
 """
 import base64
 import hashlib
@@ -121,7 +122,7 @@ def write():
     }, sys.stdout, indent=1)
 
 
-def check(expected, added):
+def check(expected, added, is_adopted):
     def same(what, wanted, got):
         if wanted != got:
             print("%s: expected %r, got %r" % (what, wanted, got))
@@ -136,11 +137,15 @@ def check(expected, added):
 
     # The reads before this one have brought the node up to date.
     status = json.loads(ask("status")[6])
-    same("revision", expected["revision"] + added, status["revision"])
+    if is_adopted:
+        same("revision has jumped", True, 10**12 < status["revision"] < 10**14)
+    else:
+        same("revision", expected["revision"] + added, status["revision"])
     same("keys", expected["keys"] + added, status["keys"])
     same("cluster", expected["cluster_id"], status["cluster_id"])
     if added == 0:
-        same("state", expected["state_digest"], status["state_digest"])
+        if not is_adopted:  # the digest covers the revision
+            same("state", expected["state_digest"], status["state_digest"])
         return  # a retry counts as a use of its session, which is part of the state
 
     for folder in expected.get("folders", {}):
@@ -159,4 +164,4 @@ if sys.argv[1] == "write":
     write()
 else:
     with lzma.open(sys.argv[3]) as file:
-        check(json.load(file), int(sys.argv[4]) if len(sys.argv) > 4 else 0)
+        check(json.load(file), int(sys.argv[4]) if len(sys.argv) > 4 else 0, sys.argv[1] == "check-adopted")

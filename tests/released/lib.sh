@@ -28,7 +28,8 @@ start_member() { # NODE [OPTION...]: 0 to 2
 start_released() { # [OPTION...]: all four, on $work/cluster and $work/single
     local i
     for i in 0 1 2; do start_member $i "$@"; done
-    PORT=6400 "$consens" server --data "$work/single" >>"$work/node-3.log" 2>&1 &
+    # Without a jump, the state of this copy keeps the digest that its release computed.
+    CONSENS_BUMP_REVISION=0 PORT=6400 "$consens" server --data "$work/single" >>"$work/node-3.log" 2>&1 &
     pids[3]=$!
     until_true 30 all_ready
 }
@@ -50,6 +51,6 @@ stop_released() { # n1 as one should, the others by kill -9
     for i in 1 2 3; do kill_nine $i; done
 }
 
-data() { # write|check NODE [JSON [ADDED]]
+data() { # write|check|check-adopted NODE [JSON [ADDED]]
     /usr/bin/python3 "$released/data.py" "$1" "tcp://127.0.0.1:$((ports[$2] + 20000))" "${@:3}" 2>&1
 }

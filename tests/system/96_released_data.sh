@@ -10,6 +10,8 @@ unpack() { # ARCHIVE: into $work; of the zeros that files are prepared with, non
 
 has_level() { [ "$(field "$1" cluster_level)" = 7 ]; }
 
+has_jumped() { (($(field 0 revision) > 10 ** 12)); }
+
 grow() {
     join_new 0
     until_true 10 has_voters 0 4
@@ -31,17 +33,18 @@ for archive in "$released"/*/cluster.tar.xz; do
     is "$commit is unpacked" 0 $?
 
     # What is unpacked is a copy. Format 1 does not tell; with later ones a person must adopt it.
-    adopt=()
+    adopt=() check=check
     if grep -q "^| $commit | version 1 |" "$released/README.md"; then
         # A backup of hard links, whose last log file must not grow with the node's.
         cp -al "$work/single" "$work/linked"
         before=$(sha256sum <"$work/linked/log-0000000001")
     else
-        adopt=(--adopt)
+        adopt=(--adopt) check=check-adopted
     fi
     start_released "${adopt[@]}"
     is "$commit: three nodes and one start" 0 $?
-    for i in 0 1 2; do is "$commit: n$((i + 1)) has it all" "" "$(data check $i "$folder/cluster.json.xz")"; done
+    [ $check = check ] || until_true 30 has_jumped
+    for i in 0 1 2; do is "$commit: n$((i + 1)) has it all" "" "$(data $check $i "$folder/cluster.json.xz")"; done
     is "$commit: the single node has it all" "" "$(data check 3 "$folder/single.json.xz")"
     for i in 0 3; do is "$commit: a write" created "$(put_until $i new "after $commit")"; done
 
@@ -52,7 +55,7 @@ for archive in "$released"/*/cluster.tar.xz; do
     start_released
     is "$commit: they start again" 0 $?
     for i in 0 1 2; do
-        is "$commit: n$((i + 1)) has it still" "" "$(data check $i "$folder/cluster.json.xz" 1)"
+        is "$commit: n$((i + 1)) has it still" "" "$(data $check $i "$folder/cluster.json.xz" 1)"
         is "$commit: and the write" "after $commit" "$(get_until $i new)"
     done
     is "$commit: the single node has it still" "" "$(data check 3 "$folder/single.json.xz" 1)"
