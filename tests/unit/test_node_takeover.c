@@ -1,6 +1,7 @@
 /*
  * etcd's directory: which files a takeover refuses (C12), and how it closes them to etcd (C13).
  */
+#include "base/check.h"
 #include "etcd/file/layout.h"
 #include "net/peers/peer.h"
 #include "node/datadir/notes.h"
@@ -34,7 +35,7 @@ static char initial_cluster[128];
 static void write_file(const char *path, struct cs_view content)
 {
     FILE *stream = fopen(path, "w");
-    assert_non_null(stream);
+    CHECK(stream != NULL);
     assert_int_equal(fwrite(content.data, 1, content.bytes, stream), content.bytes);
     assert_int_equal(fclose(stream), 0);
 }

@@ -82,12 +82,14 @@ static enum takeover_verdict compare(struct member own, struct member best)
 
 #define MEMBER(...) ((struct member){__VA_ARGS__})
 #define NONE        MEMBER(.modified = 0)
-// Damage shows whichever of the two has it.
-#define assert_both_ways(verdict, left, right)                                           \
-    do {                                                                                 \
-        assert_int_equal(compare(left, right), verdict);                                 \
-        assert_int_equal(compare(right, left), verdict);                                 \
-    } while (false)
+
+/* Damage shows whichever of the two has it. */
+static void
+assert_both_ways(enum takeover_verdict verdict, struct member one, struct member other)
+{
+    assert_int_equal(compare(one, other), verdict);
+    assert_int_equal(compare(other, one), verdict);
+}
 
 static void a_key_from_the_common_log_must_be_equal(void **state)
 {

@@ -333,6 +333,14 @@ static enum engine_exit list_initial(struct settings *settings, struct error *ou
                                                             : ENGINE_EXIT_SETTINGS;
 }
 
+/* A cluster that already runs under an installer must still be able to replace a member. */
+static bool check_empty_start(const struct settings *settings, struct error *out_error)
+{
+    return takeover_setup_check_relative(&settings->as_etcd, out_error) &&
+           (settings->is_join ||
+            takeover_setup_check_installer(&settings->as_etcd, out_error));
+}
+
 static enum engine_exit
 resume(struct settings *settings, const struct own_files *own, struct error *out_error)
 {
@@ -385,9 +393,7 @@ static enum engine_exit choose(struct settings *settings,
         takeover->stage = facts[DISK_IMPORTING] ? TAKEOVER_MOVING
                           : files->is_closed    ? TAKEOVER_CLOSED
                                                 : TAKEOVER_OPEN;
-    } else if (!takeover_setup_check_relative(&settings->as_etcd, out_error) ||
-               (!settings->is_join &&
-                !takeover_setup_check_installer(&settings->as_etcd, out_error))) {
+    } else if (!check_empty_start(settings, out_error)) {
         return ENGINE_EXIT_SETTINGS;
     }
     return plan.action == DO_RESUME ? resume(settings, &own, out_error)
