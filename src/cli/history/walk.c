@@ -233,6 +233,11 @@ int walk_collect(struct history_walk *walk)
                                 .high = high,
                                 .spare_count = writes_max + 1};
         code = replay(&window);
+        if (code == CLI_CONTINUE && find_oldest(walk) <= window.low) {
+            // An adoption has skipped that revision (M8), and nothing tells where the gap begins.
+            window = (struct window){walk, walk->oldest, high, .spare_count = UINT64_MAX};
+            code = replay(&window);
+        }
         if (code == CLI_CONTINUE) {
             const uint64_t oldest = smaller(find_oldest(walk), high);
             walk->oldest =

@@ -60,6 +60,8 @@ serve 2
 is 'the last copy causes no second jump' $((first + 1)) "$(write 2 second)"
 is 'a key keeps its revision' "$kept" "$(cli 0 get kept --json | jq .revision)"
 is 'the history stays' value "$(cli 0 get kept --revision "$kept")"
+is 'and is listed across the gap' 'second first caught-up kept' \
+    "$(cli 0 history --prefix '' --json | jq -r '.keys[0]' | xargs)"
 like 'a lost revision cannot be read' 'belongs to lost data' "$(cli 0 get kept --revision "$lost")"
 like 'a watch from it is reset' '"reset"' "$(curl -sNm 1 "$(url 0)/?watch&since=$lost" | head -1)"
 
