@@ -68,6 +68,7 @@ enum paxos_event_type {
                      // slots, and they are no longer served (S6)
     PAXOS_EVENT_PULL_FAILED, // effects.pull failed; another offer may be taken
     PAXOS_EVENT_CHANGE,      // `change`: id, name, kind. Repeat it until it has a verdict
+    PAXOS_EVENT_FOUND, // member 0 founds `cluster_id`, if it has met all others (C11)
 };
 
 struct paxos_event {
@@ -86,6 +87,7 @@ struct paxos_event {
     uint32_t waiting_members;      // PROPOSE: mask of members with waiting clients (A6)
     const struct paxos_message *message;
     struct paxos_change change;
+    struct paxos_id cluster_id;
     uint64_t time_limit_ms; // set in every event: log time stops there (T5); 0: nowhere
 };
 
@@ -251,7 +253,7 @@ struct paxos_settings {
     bool has_moved;           // it last was a member at another address (G6)
     bool is_replica;          // --replica: it asks to be admitted without a vote (Z6)
     bool is_restored;         // the cluster began with a backup: it ignores calls (Z8)
-    bool restores;            // server/restore: an empty directory forms no cluster (C11)
+    bool awaits_order;        // it founds a cluster only on PAXOS_EVENT_FOUND (C11)
     bool probes;      // the caller proposes an entry while view.wants_entry is set (Z12)
     bool adopts;      // --adopt: directories are trusted as is, and all must promise (M1)
     uint32_t tell_ms; // idle time before decisions are reported (A6); 2. 0: resend_ms

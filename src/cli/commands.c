@@ -66,6 +66,26 @@ static const struct cli_command COMMANDS[] = {
       "\n",
      .options = cli_init_options,
      .run = cli_run_init},
+    {.name = "bootstrap",
+     .about = "found a cluster once: empty, from a backup, or from a survivor",
+     .example = "--config consens.cfg",
+     .usage =
+      "usage: consens bootstrap [OPTIONS]\n"
+      "       consens bootstrap --from BACKUP [OPTIONS]\n"
+      "       consens bootstrap --from-node NAME [--give-up NAMES] [OPTIONS]\n"
+      "\n"
+      "A node with a secret or insecure never founds a cluster by itself. Start all\n"
+      "nodes, and run this once, on any machine that reaches their client ports. It\n"
+      "returns when the cluster serves. It never replaces a cluster's data, and is\n"
+      "safe to repeat or to interrupt. Keep it out of scripts that run at each start:\n"
+      "after the loss of all volumes, they would found an empty cluster.\n"
+      "\n",
+     .notes =
+      "Exit codes: 3 the nodes refuse; 4 nothing was changed within --wait; 5 the order\n"
+      "was given, but the cluster does not serve yet; 6 access denied; 65 the backup\n"
+      "is damaged.\n",
+     .options = cli_bootstrap_options,
+     .run = cli_run_bootstrap},
     {.name = "ca",
      .about = "print the CA file that clients need",
      .example = "--config consens.cfg >ca.pem",

@@ -69,12 +69,13 @@ extern const struct cli_option cli_member_options[], cli_env_options[],
 extern const struct cli_option cli_status_options[];
 extern const struct cli_option cli_rollback_options[], cli_undo_options[];
 extern const struct cli_option cli_edit_options[], cli_top_options[];
-extern const struct cli_option cli_brake_options[];
+extern const struct cli_option cli_bootstrap_options[], cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
     cli_server_options[], cli_snapshot_options[], cli_token_options[],
     cli_version_options[];
 
+int cli_run_bootstrap(int argc, char **argv);
 int cli_run_ca(int argc, char **argv);
 int cli_run_completion(int argc, char **argv);
 int cli_run_config(int argc, char **argv);

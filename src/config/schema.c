@@ -58,8 +58,7 @@ static const struct schema_key KEYS[] = {
     {"cluster/node/*/etcd-advertise", OF_NODE(etcd_advertise, ADVERTISED_URL), ""},
     {"server/data", TEXT(data), SETTINGS_DATA_DEFAULT},
     {"server/join", JOIN, "0"},
-    {"server/restore", TEXT(restore), ""},
-    {"server/recover", TEXT(recover), ""},
+    {"server/trial", FLAG(is_trial), "0"},
     {"server/bump-revision", TEXT(jump), ""},
     {"server/rejoin", FLAG(is_rejoin), "0"},
     {"server/heartbeat", MILLIS(heartbeat_ms, 10, 5000), "50ms"},
@@ -218,7 +217,6 @@ static void store(const struct schema_key *key,
 static bool is_unexpanded_path(const struct schema_key *key, const char *text)
 {
     bool is_path = key->offset == AT(secret, char *) || key->offset == AT(data, char *) ||
-                   key->offset == AT(restore, char *) ||
                    text_begins(key->path, "server/tls/");
     return is_path && key->rule.type == VALUE_TEXT &&
            (text[0] == '~' || text[0] == '$' ||
@@ -390,6 +388,11 @@ apply_item(const struct place *place, struct settings *settings, struct error *o
         return item->value[0] == '\0' ||
                error_set(out_error, "%s:%u: cluster/max-level" SCHEMA_MAX_LEVEL_REFUSAL,
                          place->file, item->line);
+    }
+    if (strcmp(place->pattern, "server/restore") == 0 ||
+        strcmp(place->pattern, "server/recover") == 0) {
+        settings->has_removed_order |= item->value[0] != '\0';
+        return true;
     }
     if (is_section(place->pattern)) {
         return apply_section(place, settings, out_error);

@@ -6,12 +6,12 @@
 #include "base/limits.h"
 #include "base/limits/memory.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "config/address.h"
 #include "config/cgroup.h"
 #include "config/etcd/apply.h"
 #include "config/machine.h"
 #include "config/members.h"
-#include "config/recovery.h"
 #include "config/schema.h"
 #include "config/variables.h"
 #include "config/zpl.h"
@@ -154,7 +154,6 @@ static bool load_file(const struct settings_source *source,
     return is_good && anchor_path(source->file, settings->secret, out_error) &&
            anchor_path(source->file, settings->tls_certificate, out_error) &&
            anchor_path(source->file, settings->tls_key, out_error) &&
-           anchor_path(source->file, settings->restore, out_error) &&
            anchor_path(source->file, settings->tls_client_ca, out_error);
 }
 
@@ -487,6 +486,30 @@ static void choose_limits(const struct settings_source *source,
         takes_share ? share_bytes : settings->limit_history_bytes;
 }
 
+/* Only its form is checked here, because its upper bound depends on the data. */
+static bool check_jump(const char *text, struct error *out_error)
+{
+    uint64_t jump = 0;
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(view_of_text(text), shown);
+    return text[0] == '\0' || text_parse_u64(view_of_text(text), &jump) ||
+           error_set(out_error,
+                     "server/bump-revision (CONSENS_BUMP_REVISION): \"%s\" is invalid: "
+                     "expected a whole number, such as 1000000000",
+                     shown);
+}
+
+/* A trial node starts empty whenever its data is missing, which no real cluster may do. */
+static bool check_trial(const struct settings *settings, struct error *out_error)
+{
+    return !settings->is_trial ||
+           (settings->node_count == 1 && settings->secret[0] == '\0') ||
+           error_set(
+               out_error,
+               "server/trial (CONSENS_TRIAL) is for a single node without a secret. "
+               "Remove it, and found the cluster with consens bootstrap");
+}
+
 static bool load_native(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error)
@@ -495,18 +518,21 @@ static bool load_native(const struct settings_source *source,
         return error_set(out_error,
                          "--secret is empty; pass the secret's file, or omit the option");
     }
+    settings->is_insecure |= settings->is_trial;
     if (!apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
         !apply_flag("server/data", source->data, "--data", settings, out_error) ||
         !choose_members(source, settings, out_error)) {
         return false;
     }
-    if (!source->is_client && (!check_security(source, settings, out_error) ||
-                               !recovery_check(settings->recover, out_error) ||
-                               !recovery_check_jump(settings->jump, out_error) ||
-                               !apply_flags(source, settings, out_error))) {
+    if (!source->is_client &&
+        (!check_security(source, settings, out_error) ||
+         !check_trial(settings, out_error) || !check_jump(settings->jump, out_error) ||
+         !apply_flags(source, settings, out_error))) {
         return false;
     }
     settings->checks_every_host = settings->secret[0] == '\0' && !settings->is_insecure;
+    settings->awaits_bootstrap =
+        settings->is_join_only || (!settings->checks_every_host && !settings->is_trial);
     return choose_directory(source, settings, out_error);
 }
 
@@ -515,8 +541,7 @@ static bool load_as_etcd(const struct settings_source *source,
                          struct error *out_error)
 {
     return as_etcd_apply(source, settings, out_error) &&
-           recovery_check(settings->recover, out_error) &&
-           recovery_check_jump(settings->jump, out_error) &&
+           check_jump(settings->jump, out_error) &&
            parse_step_trace(source->step_trace, settings, out_error);
 }
 

@@ -80,7 +80,10 @@ struct settings {
     bool is_replica;                    // it joins as a member that never votes
     bool is_adopt;                      // the directory is trusted even if it is a copy
     bool adopts_once;          // `consens server`: the flag may be left in a unit (M6)
-    bool is_join_only;         // an empty directory founds no cluster
+    bool is_join_only;         // server/join has the value `only`
+    bool is_trial;             // server/trial
+    bool awaits_bootstrap;     // an empty directory founds no cluster by itself (C11)
+    bool has_removed_order;    // server/restore or server/recover, which no longer act
     char data[1024];           // server/data, or its default
     char data_directory[4096]; // this node's own
     uint32_t threads;          // server/threads; 0: not set
@@ -98,9 +101,7 @@ struct settings {
     char tls_certificate[SETTINGS_PATH_BYTES];
     char tls_key[SETTINGS_PATH_BYTES];
     char tls_client_ca[SETTINGS_PATH_BYTES];
-    char restore[SETTINGS_PATH_BYTES]; // a backup, for founders that are all empty
-    char recover[SETTINGS_TEXT_BYTES]; // config/recovery.h; or ""
-    char jump[SETTINGS_TEXT_BYTES]; // a number, by which both raise the revision; or ""
+    char jump[SETTINGS_TEXT_BYTES]; // server/bump-revision: a number, or ""
     bool audits_writes;
     bool is_rejoin; // the directory of a removed member asks to be admitted again
     uint32_t log_durability; // enum settings_durability

@@ -11,9 +11,10 @@ static const char PREFIX[] = "CONSENS_";
 
 // Variables without a key: those of the server, of the commands, and of their jobs.
 static const char *const OTHERS[] = {
-    "CONFIG", "NODE", "NODES",  "ADOPT",     "REPLICA", "TRACE",    "ENDPOINTS",
-    "TOKEN",  "CA",   "FENCES", "DISCOVERY", "FENCE",   "REVISION", "SINCE",
-    "REASON", "KEY",  "USER",   "PASSWORD",  "BACKUP",  "MAX_LEVEL"};
+    "CONFIG",    "NODE",      "NODES",   "ADOPT",  "REPLICA",   "TRACE",
+    "ENDPOINTS", "TOKEN",     "CA",      "FENCES", "DISCOVERY", "FENCE",
+    "REVISION",  "SINCE",     "REASON",  "KEY",    "USER",      "PASSWORD",
+    "BACKUP",    "MAX_LEVEL", "RESTORE", "RECOVER"};
 enum { OTHER_COUNT = sizeof OTHERS / sizeof OTHERS[0] };
 
 static bool ends(const char *text, const char *end)
@@ -134,6 +135,10 @@ bool variables_apply(const struct settings_source *source,
             return false;
         }
     }
+    char text[ENVIRONMENT_TEXT_BYTES];
+    settings->has_removed_order |=
+        environment_find(source->variables, "CONSENS_RESTORE", text) != NULL ||
+        environment_find(source->variables, "CONSENS_RECOVER", text) != NULL;
     return source->is_client ||
            (check_max_level(source, out_error) &&
             take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&

@@ -26,9 +26,9 @@
 #include "node/run/etcd_port.h"
 #include "node/run/trim.h"
 #include "node/start/auto_tls.h"
-#include "node/start/bootstrap_warnings.h"
 #include "node/start/readiness.h"
 #include "node/start/start_log.h"
+#include "node/start/start_warnings.h"
 #include "node/start/starting.h"
 #include "protocol/wire/endpoints.h"
 
@@ -164,7 +164,7 @@ static int wait_for_signal(struct run *run)
                 http_count_strangers(run->http) + preauth_limit_count_strangers();
         }
         if (atomic_load(&run->progress.is_over)) {
-            bootstrap_refresh(run->engine);
+            start_warnings_refresh(run->engine);
         } else if (is_heard) {
             is_heard = notify_send(NOTIFY_BUSY);
         }
@@ -201,7 +201,6 @@ static int wait_for_engine(struct run *run)
     if (!atomic_load(&run->progress.is_over)) {
         exit_now(run->exit_code);
     }
-    bootstrap_refresh(run->engine); // a node that has just joined may be about to restart
     return is_stopping && run->exit_code == ENGINE_EXIT_AGAIN ? ENGINE_EXIT_OK
                                                               : run->exit_code;
 }

@@ -305,7 +305,7 @@ static void empty_directory_that_awaits_a_restore_forms_no_cluster(void **state)
         paxos_rig_init(&rig, seat, 3);
         rig.recovered.config = (struct paxos_config){0};
         rig.recovered.block = 0;
-        rig.settings.restores = true;
+        rig.settings.awaits_order = true;
         paxos_rig_start(&rig);
         meet(&rig, 1 - seat);
         meet(&rig, 2);

@@ -1,6 +1,7 @@
 /*
  * snapshot.c - `consens snapshot save`, `verify` and `restore`.
  */
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/state_record.h"
@@ -236,7 +237,7 @@ static void print_restored(const struct settings *settings, const struct restore
                  (unsigned long long)seed->revision, (unsigned long long)seed->keys,
                  field_format_id(seed->origin).text, settings->data_directory);
     if (!origin_has_chosen_jump(seed->origin) && terminal_is(stdout)) {
-        (void)puts("The revision can jump again when the cluster forms");
+        (void)puts("The revision rises above all earlier ones when the cluster forms");
     }
     if (settings->as_etcd.is_on) {
         terminal_say(
@@ -264,7 +265,9 @@ static int restore_file(const struct given *given, const char *path)
     struct backup backup = {0};
     struct restored seed = {0};
     struct progress_bar progress = progress_bar_of_stderr();
-    struct restore_order order = {.word = given->word, .progress = &progress};
+    struct restore_order order = {.word = given->word,
+                                  .wall_us = clock_wall_us(),
+                                  .progress = &progress};
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .accepts_database = given->accepts_database,

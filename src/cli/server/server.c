@@ -38,9 +38,8 @@ const struct cli_option cli_server_options[] = {
      "join the cluster of the member at this HTTP address. The\n"
      "node catches up, and then gets a vote. Under a member's\n"
      "name it replaces that member, unless that one runs.\n"
-     "Keep it, and give it to a cluster's first node, too: if\n"
-     "a node that knows no other loses its disk, it starts a\n"
-     "new, empty cluster"},
+     "Keep it, and give it to a cluster's first node, too, so\n"
+     "that each finds the others after the loss of its disk"},
     {.help =
          "  --join              the same, through the nodes in the file or in CLUSTER\n"},
     {"replica", NULL, FIELD(source.is_replica),

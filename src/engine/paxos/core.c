@@ -493,6 +493,9 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
     case PAXOS_EVENT_CHANGE:
         changes_request(core, &event->change);
         break;
+    case PAXOS_EVENT_FOUND:
+        forming_found(core, event->cluster_id);
+        break;
     }
 }
 

@@ -222,6 +222,7 @@ bool member_health_wants_entry(const struct paxos_core *core);
 /* ---- forming.c ---- */
 /* Member 0 takes the next step of forming the cluster (C8), if one is due. */
 void forming_tick(struct paxos_core *core);
+void forming_found(struct paxos_core *core, struct paxos_id cluster_id);
 void forming_resend(struct paxos_core *core);
 void forming_receive_form(struct paxos_core *core, const struct paxos_message *message);
 void forming_receive_form_reply(struct paxos_core *core,

@@ -5,19 +5,15 @@
 /*
  * Forming a new cluster (C8). Once all nodes have exchanged Hello, member 0 creates a Config and
  * sends it (FORM). Once all have stored it, member 0 sends START. A node votes only with START on
- * its disk. Restored directories form in the same way, but only with the same origin (C9).
+ * its disk. Restored directories form in the same way, but only with the same origin (C9). With
+ * `awaits_order`, member 0 creates the Config only in the step of an order (C11).
  */
-
-static bool awaits_restore(const struct paxos_core *core)
-{
-    return core->settings.restores && id_is_none(core->settings.origin);
-}
 
 struct paxos_id forming_shown_id(const struct paxos_core *core)
 {
-    if (!core->config_is_durable && awaits_restore(core) &&
-        core->config.is_joining == 0) {
-        return PAXOS_ORIGIN_AWAITED; // no other empty directory meets this one (C11)
+    if (!core->config_is_durable && core->settings.awaits_order &&
+        id_is_none(core->settings.origin) && core->config.is_joining == 0) {
+        return PAXOS_ORIGIN_AWAITED; // only an order founds with this directory (C11)
     }
     return core->config_is_durable ? core->config.cluster_id : core->settings.origin;
 }
@@ -60,6 +56,21 @@ static bool all_have_met(const struct paxos_core *core)
     return true;
 }
 
+/* An order to found an empty cluster also counts the directories that wait for one. */
+static bool all_take_order(const struct paxos_core *core)
+{
+    for (uint32_t member = 1; member < core->settings.member_count; member++) {
+        const struct peer *peer = &core->peers[member];
+        bool waits = id_is_none(core->settings.origin) &&
+                     id_is_awaited(peer->status.cluster_id) &&
+                     id_equal(peer->status.incarnation, peer->met_incarnation);
+        if (!peer->has_met && !waits) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool all_have_formed(const struct paxos_core *core)
 {
     for (uint32_t member = 1; member < core->settings.member_count; member++) {
@@ -70,13 +81,13 @@ static bool all_have_formed(const struct paxos_core *core)
     return true;
 }
 
-static void draw_config(struct paxos_core *core)
+static void draw_config(struct paxos_core *core, struct paxos_id cluster_id)
 {
     // Only member 0 creates a cluster's Config, and only once (C8).
     CHECK(core->settings.member_index == 0);
     CHECK(!has_config(core));
     struct paxos_config *config = &core->config;
-    config->cluster_id = core->settings.fresh_cluster_id;
+    config->cluster_id = cluster_id;
     config->epoch = 1;
     config->member_count = core->settings.member_count;
     for (uint32_t member = 0; member < core->settings.member_count; member++) {
@@ -100,17 +111,29 @@ static void send_form(struct paxos_core *core)
     }
 }
 
-void forming_tick(struct paxos_core *core)
+static bool leads_forming(const struct paxos_core *core)
 {
     bool is_quiet = core->config_token <= core->durable_token &&
                     core->effects->persist.kind == PAXOS_PERSIST_NONE;
-    if (core->settings.member_index != 0 || core->is_start_durable || !is_quiet ||
-        core->config.is_joining != 0) {
+    return core->settings.member_index == 0 && !core->is_start_durable && is_quiet &&
+           core->config.is_joining == 0;
+}
+
+void forming_found(struct paxos_core *core, struct paxos_id cluster_id)
+{
+    if (leads_forming(core) && !has_config(core) && all_take_order(core)) {
+        draw_config(core, cluster_id);
+    }
+}
+
+void forming_tick(struct paxos_core *core)
+{
+    if (!leads_forming(core)) {
         return;
     }
     if (!has_config(core)) {
-        if (all_have_met(core) && !awaits_restore(core)) {
-            draw_config(core);
+        if (all_have_met(core) && !core->settings.awaits_order) {
+            draw_config(core, core->settings.fresh_cluster_id);
         }
         return;
     }
@@ -168,9 +191,6 @@ void forming_receive_form(struct paxos_core *core, const struct paxos_message *m
     if (message->from != 0 || core->is_start_durable ||
         !paxos_config_fits(&core->settings, &message->form.config)) {
         return;
-    }
-    if (!has_config(core) && awaits_restore(core)) {
-        return; // member 0 met this directory before it had the setting (C11)
     }
     core->form_nonce = message->form.nonce;
     if (!has_config(core)) {

@@ -204,16 +204,7 @@ uint32_t replica_needed_level(const struct replica *replica)
 }
 
 /*
- * Until that time, this node's replies say that its cluster has been serving clients. A peer that
- * restarts then does not exit in favor of a restored cluster, which may lack their writes (Z16).
- */
-void replica_stay_until(struct replica *replica, uint64_t until_ms)
-{
-    replica->settings.rejoin.stays_until_ms = until_ms;
-}
-
-/*
- * The replica's observations of other clusters, by which the node decides to stay, exit or rejoin.
+ * The replica's observations of other clusters, by which the node decides to exit or rejoin.
  */
 const struct rejoin *replica_rejoin(const struct replica *replica)
 {

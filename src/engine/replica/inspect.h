@@ -74,8 +74,6 @@ const struct replica_settings *replica_settings_of(const struct replica *replica
 const struct member_info *replica_member_info(const struct replica *replica,
                                               uint32_t member);
 const struct rejoin *replica_rejoin(const struct replica *replica);
-/* Until then, the node tells its peers that their cluster has been serving (Z16). */
-void replica_stay_until(struct replica *replica, uint64_t until_ms);
 const struct address_book *replica_address_book(const struct replica *replica);
 /* The address from which a silent member calls, if this node refuses to dial it (Z9); or NULL. */
 const char *replica_refused_address(const struct replica *replica, uint32_t member);

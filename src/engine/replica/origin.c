@@ -1,6 +1,7 @@
 #include "engine/replica/origin.h"
 
 #include "base/digest.h"
+#include "base/extremes.h"
 
 #include <string.h>
 
@@ -10,20 +11,17 @@ enum {
     MARK_CHOSEN_CLUSTER = 0x6f726969,
     MARK_TAKEOVER = 0x6f72696a,
     MARK_EMPTY = 0x6f72696b,
-    // Half of the range that JSON holds exactly: 71 years of the clock. The rest is for wraps.
-    START_BITS = 52,
-    // A start below the state's revision is raised by a multiple of 2^43. So each restore uses at
-    // most 10^13 revisions, and 450 in a row stay below 2^53.
-    WRAP_BITS = 43,
-    REVISIONS_PER_US = 2, // more than any cluster writes
+    START_BITS = 52, // half of the range that JSON holds exactly
+    WRAP_BITS = 43,  // a start below the state's revision is raised by a multiple of 2^43
     US_PER_REVISION = 10, // so the clock has 14 digits until 2056
     SESSION_GAP_BITS = 44,
     RESTORED_BITS = 20,
 };
 
-#define EPOCH_US ((uint64_t)1735689600 * 1000 * 1000) // 2025: an earlier clock is unset
+#define EPOCH_US   ((uint64_t)1735689600 * 1000 * 1000) // 2025
 #define RELEASE_US ((uint64_t)1798761600 * 1000 * 1000) // 2027
-#define SHORT_REVISIONS ((uint64_t)100 * 1000 * 1000 * 1000 * 1000) // Lua prints 14 digits
+#define SHORT_REVISIONS                                                                  \
+    ((uint64_t)100 * 1000 * 1000 * 1000 * 1000) // Lua prints 14 digits
 
 static uint64_t low_bits(uint64_t value, unsigned count)
 {
@@ -38,7 +36,7 @@ static uint64_t marked(uint64_t mark, uint64_t bits)
 struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump)
 {
     bool is_chosen = jump != ORIGIN_JUMP_BY_CLOCK;
-    uint64_t bits = digest_128(word, strlen(word), is_chosen ? jump : 0).low;
+    uint64_t bits = digest_128(word, strlen(word), jump).low;
     return (struct paxos_id){.high = file.high,
                              .low = marked(is_chosen ? MARK_CHOSEN : MARK, bits)};
 }
@@ -82,7 +80,7 @@ static struct paxos_id mark_restored(struct paxos_id id)
 }
 
 struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
-                                       uint64_t site,
+                                       uint64_t revision,
                                        uint64_t wall_us,
                                        struct paxos_id random)
 {
@@ -90,14 +88,8 @@ struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
         return (struct paxos_id){.high = random.high,
                                  .low = marked(MARK_CHOSEN_CLUSTER, random.low)};
     }
-    // Successive clusters are ordered by the clock. Clusters that can run side by side have
-    // different addresses or words, which puts them far apart.
-    const uint64_t words[] = {origin.low, site};
-    uint64_t offset = low_bits(digest_words(words, 2).low, WRAP_BITS);
-    uint64_t clock = wall_us >= EPOCH_US ? (wall_us - EPOCH_US) * REVISIONS_PER_US
-                                         : random.low >> (64 - WRAP_BITS);
-    random.low =
-        (clock + offset) << (64 - START_BITS) | low_bits(random.low, 64 - START_BITS);
+    random.low = origin_next_revision(revision, wall_us) << (64 - START_BITS) |
+                 low_bits(random.low, 64 - START_BITS);
     return mark_restored(random);
 }
 
@@ -125,10 +117,11 @@ uint64_t origin_next_revision(uint64_t revision, uint64_t wall_us)
     if (revision < clock) {
         return clock;
     }
-    // The state is ahead of the clock, so the clock is added. Below the limit of digits, it is
-    // scaled to the room that is left.
-    uint64_t room = revision < SHORT_REVISIONS ? SHORT_REVISIONS - revision : SHORT_REVISIONS;
-    return revision + clock / (SHORT_REVISIONS / room + 1) + 1;
+    // The state is ahead of the clock, so the clock is added: a share of it, if the sum would have
+    // one digit too many.
+    uint64_t shares =
+        revision < SHORT_REVISIONS ? SHORT_REVISIONS / (SHORT_REVISIONS - revision) : 1;
+    return revision + larger(clock / shares, 1);
 }
 
 bool origin_is_clock_set(uint64_t wall_us)

@@ -26,13 +26,9 @@
 
 #include <consens/paxos.h>
 
-// More writes than a cluster performs in months. A client that compares with a revision from after
-// the backup must not find another value under that number.
-#define ORIGIN_REVISION_GAP ((uint64_t)1000 * 1000 * 1000 * 1000)
-
 // A chosen jump ends at or below this revision, which leaves 7 * 10^12 that are exact in JSON.
-#define ORIGIN_REVISION_MAX ((uint64_t)9000 * ORIGIN_REVISION_GAP)
-// In place of a chosen jump: ORIGIN_REVISION_GAP, and then on to the start that the clock gives.
+#define ORIGIN_REVISION_MAX ((uint64_t)9000 * 1000 * 1000 * 1000 * 1000)
+// In place of a chosen jump: origin_next_revision(), once the cluster forms.
 #define ORIGIN_JUMP_BY_CLOCK UINT64_MAX
 
 struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump);
@@ -50,16 +46,16 @@ bool origin_is_one(struct paxos_id id);
 bool origin_has_chosen_jump(struct paxos_id id);
 
 /*
- * The id that member 0 gives the cluster when it forms. `site` is a digest of the nodes' addresses,
+ * The id that member 0 gives the cluster when it forms. `revision` is that of the restored state,
  * and `wall_us` is Unix time.
  */
 struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
-                                       uint64_t site,
+                                       uint64_t revision,
                                        uint64_t wall_us,
                                        struct paxos_id random);
 
 /*
- * Marks a new cluster id as the recovery of the cluster `lost` (Z13): 32 of its random bits become
+ * Marks a new cluster id as the successor of the cluster `lost` (Z16): 32 of its random bits become
  * a digest of both ids.
  */
 struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost);

@@ -118,10 +118,6 @@ void output_send(struct replica *replica, const struct paxos_message *message)
         config_message.config_message.ticket = learner_admission_choose(replica, message);
         wire_pack_config_message(frame, &config_message,
                                  members_pack_infos(replica, message->to));
-    } else if (rejoin_carries_mark(message)) {
-        struct paxos_message marked = *message;
-        rejoin_mark(&replica->settings.rejoin, &marked, replica->now_ms);
-        pack(replica, &marked, frame);
     } else {
         pack(replica, message, frame);
     }

@@ -1,7 +1,6 @@
 /*
  * rejoin.c - handles the meeting of a cluster with its successor, which was restored or recovered
- * from it. The old cluster gives way, unless it has been serving clients: they may have writes that
- * the successor lacks.
+ * from it.
  */
 #include "engine/replica/rejoin.h"
 
@@ -64,23 +63,6 @@ static void observe_as_member(struct rejoin *rejoin,
     }
 }
 
-/* True for the replies in which a node says whether its cluster has been serving. */
-bool rejoin_carries_mark(const struct paxos_message *message)
-{
-    return message->type == PAXOS_HELLO_REPLY || message->type == PAXOS_HEARTBEAT_REPLY;
-}
-
-/*
- * Says in an outgoing reply whether this cluster has been serving, so that a member that restarts
- * learns it.
- */
-void rejoin_mark(const struct rejoin *rejoin,
-                 struct paxos_message *message,
-                 uint64_t now_ms)
-{
-    message->ballot.node = now_ms < rejoin->stays_until_ms;
-}
-
 bool rejoin_admits(struct rejoin *rejoin,
                    const struct paxos_core *core,
                    const struct paxos_message *message,
@@ -96,10 +78,8 @@ bool rejoin_admits(struct rejoin *rejoin,
     if (message->type == PAXOS_CONFIG && paxos_config_of(core)->member_count > 0) {
         observe_as_member(rejoin, core, &message->config_message, now_ms);
     }
-    if (rejoin_carries_mark(message) &&
+    if ((message->type == PAXOS_HELLO_REPLY || message->type == PAXOS_HEARTBEAT_REPLY) &&
         id_equal(message->cluster_id, paxos_config_of(core)->cluster_id)) {
-        rejoin->staying &= ~(1u << message->from);
-        rejoin->staying |= (uint32_t)(message->ballot.node != 0) << message->from;
         rejoin->replied_until_ms[message->from] = now_ms + HEARD_MS / 2;
     }
     return true;

@@ -1,6 +1,6 @@
 /*
- * rejoin.h - decides which cluster a node with server/rejoin may enter (Z14), and tells a
- * cluster that returns from one that has been serving (Z16).
+ * rejoin.h - decides which cluster a node with server/rejoin may enter (Z14), and keeps a
+ * node that has met its successor from voting (Z16).
  *
  * It only withholds messages from the core, and observes them. Paxos tolerates lost messages, so
  * the core's rules are not affected.
@@ -22,8 +22,6 @@ struct rejoin {       // starts as zero, except for the first three fields
     // A restored cluster has responded in place of this member's own since this time.
     uint64_t superseded_since_ms;
     uint64_t superseded_until_ms;
-    uint64_t stays_until_ms; // this node's replies say that its cluster has been serving
-    uint32_t staying;        // mask: the last reply of these peers said so
     uint64_t replied_until_ms[PAXOS_MEMBERS_MAX];
 };
 
@@ -32,13 +30,6 @@ bool rejoin_admits(struct rejoin *rejoin,
                    const struct paxos_core *core,
                    const struct paxos_message *message,
                    uint64_t now_ms);
-
-/* True for a reply to a Hello or a heartbeat. */
-bool rejoin_carries_mark(const struct paxos_message *message);
-/* Marks such an outgoing reply. */
-void rejoin_mark(const struct rejoin *rejoin,
-                 struct paxos_message *message,
-                 uint64_t now_ms);
 
 /* The cluster that responds at the members' addresses, but may not be joined; or none. */
 struct paxos_id rejoin_foreign(const struct rejoin *rejoin, uint64_t now_ms);

@@ -491,6 +491,13 @@ void replica_ask_barrier(struct replica *replica)
     step(replica, (struct paxos_event){.type = PAXOS_EVENT_READ}, replica->now_ms);
 }
 
+void replica_found(struct replica *replica, struct paxos_id cluster_id)
+{
+    const struct paxos_event event = {.type = PAXOS_EVENT_FOUND,
+                                      .cluster_id = cluster_id};
+    step(replica, event, replica->now_ms);
+}
+
 void replica_hand_over(struct replica *replica, uint32_t member)
 {
     const struct paxos_event event = {.type = PAXOS_EVENT_HAND_OVER, .peer = member};

@@ -211,6 +211,8 @@ void replica_ask_barrier(struct replica *replica);
 void replica_flush_writes(struct replica *replica);
 /* False: this node has halted, or the note's member is no peer. */
 bool replica_send_note(struct replica *replica, const struct peer_note *note);
+/* Founds that cluster, if this is member 0 and it has met all others (C11). */
+void replica_found(struct replica *replica, struct paxos_id cluster_id);
 /* Transfers leadership, or asks the leader to. The request may be lost. */
 void replica_hand_over(struct replica *replica, uint32_t member);
 /* Asks the leader to change a member (Z6). Repeat it every 20 ms or so until it is judged. */

@@ -1,5 +1,6 @@
 /* dispatch.c - the way of a new request: postponed, checked, and passed on by its kind. */
 #include "base/text.h"
+#include "engine/kv/auth/accounts.h"
 #include "engine/paxos/member.h"
 #include "engine/service/members/unavailability.h"
 #include "engine/service/pending/cluster.h"
@@ -154,6 +155,39 @@ static void serve_cluster(struct service *service, const struct requester *from)
     buffer_fini(&report);
 }
 
+/*
+ * An order is given when no quorum can confirm a token or a password, so only the secret counts.
+ * Without one, the users of a backup that is being restored have no say before its cluster starts.
+ */
+static void serve_bootstrap(struct service *service,
+                            const struct requester *from,
+                            const struct operation *op)
+{
+    const struct service_callbacks *callbacks = &service->responder.callbacks;
+    bool is_root = from->identity.root != 0;
+    if (callbacks->bootstrap == NULL ||
+        (!is_root && service->settings.security == SERVICE_SECURE)) {
+        responder_refuse_text(
+            &service->responder, from, CS_FORBIDDEN,
+            "consens bootstrap needs the cluster's secret, not a token. "
+            "Pass --config or --secret, and unset CONSENS_TOKEN");
+        return;
+    }
+    const struct bootstrap_call call = {
+        op->key, op->value, is_root,
+        .may_order = is_root || !kv_auth_is_enabled(replica_state(service->replica)) ||
+                     paxos_config_of(replica_core(service->replica))->started == 0};
+    struct cs_buffer text = {0};
+    enum cs_status status = callbacks->bootstrap(callbacks->context, &call, &text);
+    if (status == CS_OK) {
+        responder_send_public(&service->responder, from, view_of_buffer(&text));
+    } else {
+        buffer_append(&text, "", 1);
+        responder_refuse_text(&service->responder, from, status, (const char *)text.data);
+    }
+    buffer_fini(&text);
+}
+
 static void dispatch(struct service *service,
                      const struct requester *from,
                      const struct request *request)
@@ -180,6 +214,8 @@ static void dispatch(struct service *service,
     case OP_IS_LOCAL:
         if (request->command.op.number == OP_CLUSTER) {
             serve_cluster(service, from);
+        } else if (request->command.op.number == OP_BOOTSTRAP) {
+            serve_bootstrap(service, from, &request->command.op);
         } else if (request->command.op.number == OP_CALLERS ||
                    request->command.op.number == OP_BRAKE) {
             top_and_brake_add(&service->queries, from, request);

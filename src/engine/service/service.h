@@ -23,6 +23,13 @@ struct service;
 struct timeline;
 struct traffic;
 
+struct bootstrap_call { // a request of `consens bootstrap` (protocol/wire/bootstrap.h)
+    struct cs_view order;
+    struct cs_view part;
+    bool is_root;
+    bool may_order; // otherwise the caller only gets the report
+};
+
 /* The interface to the front ends. Views are valid only during the call. */
 struct service_callbacks {
     void *context;
@@ -49,6 +56,10 @@ struct service_callbacks {
     bool (*is_log_behind)(void);
     // Fills in the figures (node_stats.h). May be NULL.
     void (*describe)(void *context, struct security_stats *out);
+    // Appends the report, or the text of a refusal. NULL: the node takes no orders.
+    enum cs_status (*bootstrap)(void *context,
+                                const struct bootstrap_call *call,
+                                struct cs_buffer *out);
     // Runs a job of bcrypt on another thread, until service_on_password(). False: it cannot. NULL:
     // the node offers no accounts.
     bool (*start_password)(void *context, const struct password_job *job);

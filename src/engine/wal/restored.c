@@ -15,8 +15,13 @@ static bool is_never_started(const struct superblock *superblock)
 /* Detects any file that an unfinished restore would not leave. */
 static void note_name(void *context, const char *name)
 {
-    static const char *const ALLOWED[] = {".", "..", "lost+found", SUPERBLOCK_NAME,
-                                          SUPERBLOCK_PREPARE_NAME};
+    static const char *const ALLOWED[] = {".",
+                                          "..",
+                                          "lost+found",
+                                          SUPERBLOCK_NAME,
+                                          SUPERBLOCK_PREPARE_NAME,
+                                          SOURCE_NOTE_NAME,
+                                          SOURCE_NOTE_NAME "-new"};
     bool *is_used = context;
     enum snapshot_kind kind = SNAPSHOT_FINISHED;
     cs_slot slot = 0;

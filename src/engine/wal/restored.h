@@ -11,8 +11,8 @@
 
 #include "engine/wal/wal.h"
 
-// A file that says when server/restore wrote the node's files (C11).
-#define RESTORED_NOTE_NAME "restored-from"
+// The backup or the cluster from which the files come (node/datadir/notes.h).
+#define SOURCE_NOTE_NAME "source"
 
 /*
  * Formats a directory for a log that begins after the snapshot `base`, which has an origin and is

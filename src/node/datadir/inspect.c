@@ -38,8 +38,9 @@ struct datadir_name datadir_kept_name(enum datadir_kept kind, uint32_t number)
 bool datadir_is_node_file(const char *name)
 {
     static const char *const NAMES[] = {
-        SUPERBLOCK_NAME,  SUPERBLOCK_PREPARE_NAME, HALTED_NAME,   MEMBERS_FILE_NAME,
-        LAST_SERVED_NAME, RESTORED_NOTE_NAME,      NOTE_REPLACED, TIMES_NAME};
+        SUPERBLOCK_NAME,   SUPERBLOCK_PREPARE_NAME, HALTED_NAME,
+        MEMBERS_FILE_NAME, LAST_SERVED_NAME,        NOTE_ORDERED,
+        SOURCE_NOTE_NAME,  NOTE_REPLACED,           TIMES_NAME};
     enum segment_kind segment = SEGMENT_LOG;
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;

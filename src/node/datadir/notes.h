@@ -8,17 +8,18 @@
 
 #include "base/error.h"
 #include "base/fs/files.h"
+#include "engine/wal/fields.h"
 
 // etcd's files are not all moved yet (C13).
 #define NOTE_IMPORTING "taking-over"
 // The peer address of the settings, if etcd's data had another.
 #define NOTE_URL "outdated-url"
-// A value of server/recover with which the cluster has had a quorum (Z13).
+// The files are a copy of a backup for an order, and end with it unless a cluster forms (C11).
+#define NOTE_ORDERED "restored-from"
+// The cluster has had a quorum with force-new-cluster (Z18).
 #define NOTE_OUTLIVED "recover-outlived"
-// A larger cluster has the same predecessor (Z13).
+// Only in old directories: the node has stopped for a larger recovery of the same cluster.
 #define NOTE_TWICE "recovered-twice"
-// The ids of the successors beside which the cluster has served (Z16).
-#define NOTE_STAYED "served-beside"
 // The id of the node's cluster, a space, and that of the successor at which it has stopped (Z16).
 #define NOTE_REPLACED "replaced"
 
@@ -27,5 +28,17 @@ int note_read(const struct files *files, const char *name, struct error *out);
 /* These two are durable on return. A missing note counts as removed. */
 int note_write(const struct files *files, const char *name, const char *text);
 int note_remove(const struct files *files, const char *name);
+
+// The note SOURCE_NOTE_NAME: the predecessor's id, a space, and the backup's digest or "recovery".
+struct source_note {
+    struct paxos_id
+        predecessor;       // the cluster that had the data; none for a snapshot of etcd
+    struct id_text backup; // "": the data came from no backup
+    bool is_recovery;
+};
+
+/* `out` is zero if there is no such note. */
+int note_read_source(const struct files *files, struct source_note *out);
+int note_write_source(const struct files *files, const struct source_note *source);
 
 #endif

@@ -1,12 +1,12 @@
 /* callbacks.c - performs the I/O that the replica and the service request. */
 #include "base/limits/descriptors.h"
 #include "node/start/boot.h"
+#include "node/start/order.h"
 
 #include "base/clock.h"
 #include "base/entropy.h"
 #include "base/log.h"
 #include "base/socket.h"
-#include "engine/replica/origin.h"
 #include "net/crypto/passwords.h"
 #include "net/peers/peer.h"
 #include "node/run/routers.h"
@@ -151,16 +151,6 @@ static void trace(void *context, const struct paxos_trace *trace)
     log_line(LOG_LEVEL_INFO, "event=%s ballot=%u.%u.%u slot=%llu peer=%s",
              paxos_trace_name(trace->kind), trace->ballot.epoch, trace->ballot.round,
              trace->ballot.node, (unsigned long long)trace->slot, peer);
-    // A node that joins an existing cluster starts as a learner.
-    if (trace->kind == PAXOS_TRACE_STARTED && trace->ballot.round == 0 &&
-        engine->settings->is_join && !origin_is_one(engine->recovery.base.origin) &&
-        paxos_config_of(replica_core(engine->replica))->is_joining == 0) {
-        log_line(
-            LOG_LEVEL_WARN,
-            "event=formed_anew meaning=\"JOIN was set, but the data directories of all "
-            "nodes were empty, so they formed a new cluster. That is expected only at "
-            "its first start\"");
-    }
 }
 
 static void step_begun(void *context,
@@ -209,11 +199,11 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
 static void describe(void *engine, struct security_stats *out)
 {
     security_describe(engine, out);
-    bootstrap_describe(engine, out);
+    start_warnings_describe(engine, out);
     const struct engine *own = engine;
     realm_explain(&own->realm, clock_now_ms(), &out->warnings[NODE_STATS_WARNING_REALM]);
-    out->warnings[NODE_STATS_WARNING_RESTORE] =
-        own->starting->warnings[WARNING_OF_RESTORE];
+    out->warnings[NODE_STATS_WARNING_BOOTSTRAP] =
+        own->starting->warnings[WARNING_OF_BOOTSTRAP];
     out->warnings[NODE_STATS_WARNING_RECOVER] =
         own->starting->warnings[WARNING_OF_RECOVER];
     out->warnings[NODE_STATS_WARNING_CLUSTERS] =
@@ -231,6 +221,12 @@ static bool start_password(void *engine, const struct password_job *job)
     return passwords_start(((struct engine *)engine)->passwords, job);
 }
 
+static enum cs_status
+bootstrap(void *engine, const struct bootstrap_call *call, struct cs_buffer *out)
+{
+    return order_receive(engine, call, out);
+}
+
 struct service_callbacks callbacks_of_service(struct engine *engine)
 {
     return (struct service_callbacks){.context = engine,
@@ -244,6 +240,7 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .audit = audit,
                                       .is_log_behind = log_is_behind,
                                       .describe = describe,
+                                      .bootstrap = bootstrap,
                                       .start_password = start_password,
                                       .draw = entropy_draw_u64,
                                       .wall_us = clock_wall_us};

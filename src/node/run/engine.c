@@ -405,7 +405,6 @@ static void turn(struct engine *engine)
     routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
     warning_log_update(&engine->warning_log, engine->service, now_ms);
-    bootstrap_watch(engine);
     members_writer_tick(&engine->members_writer, now_ms);
     times_file_tick(engine, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
@@ -550,6 +549,7 @@ int engine_run(struct engine *engine)
     fill_poll_set(engine);
     etcd_join_watch(engine, clock_now_ms());
     service_on_tick(engine->service, clock_now_ms());
+    starting_resume(engine);
     while (engine->exit_code == ENGINE_EXIT_OK) {
         bool is_stopping = atomic_load(&engine->is_stop_requested);
         if (replica_halt(engine->replica) != PAXOS_HALT_NONE) {

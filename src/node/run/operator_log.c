@@ -31,7 +31,7 @@ log_survivor(struct operator_log *logged, const struct replica *replica, uint64_
     }
     logged->survivor_since_ms = since_ms;
     struct error value = {0};
-    if (advice_add_recover_value(replica, &value)) {
+    if (advice_add_recovery(replica, &value)) {
         log_line(LOG_LEVEL_INFO, "event=survivor meaning=\"a recovery is %s\"",
                  value.text);
     }

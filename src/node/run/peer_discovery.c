@@ -161,7 +161,7 @@ void peer_discovery_tick(struct engine *engine, uint64_t now_ms)
     missed &= replica_view(engine->replica)->peers;
     // The URL may have been down at the start, which would have refused another cluster there.
     if (engine->settings->join_url[0] != '\0' && !discovery->is_foreign_logged &&
-        bootstrap_was_always_alone(engine)) {
+        start_warnings_was_always_alone(engine)) {
         missed = UINT32_MAX;
     }
     if ((missed & ~discovery->missed) != 0) {

@@ -9,7 +9,7 @@
 enum { EVERY_MS = 1000, GONE_MS = 5000 };
 
 // The remedy in these texts follows the situation. Other texts vary only in their figures.
-#define LOGGED_ON_CHANGE "address advice clone clusters recover restore states_differ "
+#define LOGGED_ON_CHANGE "address advice bootstrap clone clusters recover states_differ "
 
 /* Identifies the text of a warning as far as a change deserves a new line. Never 0. */
 static uint64_t version_of(const char *name, const char *text)

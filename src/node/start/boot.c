@@ -1,7 +1,6 @@
 #include "node/start/boot.h"
 
 #include "base/clock.h"
-#include "base/digest.h"
 #include "base/entropy.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -180,7 +179,7 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
         !starting_has(engine->starting, WAS_RUN)) {
         membership_warn_of_other_list(engine->settings, &engine->membership.layout);
     }
-    bootstrap_prepare(engine);
+    start_warnings_prepare(engine);
     if (recovery->fault_count > 0 && engine_count_members(engine) == 1) {
         halt_message_unrepairable(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
@@ -231,23 +230,8 @@ enum wal_status boot_mark_stale(struct engine *engine)
 
 /* ---- replaying the log ---- */
 
-/* The id of a restored cluster determines its first revision (C10). */
-static struct paxos_id draw_cluster_id(const struct engine *engine)
-{
-    struct paxos_id origin = engine->recovery.base.origin;
-    if (!origin_is_one(origin)) {
-        return origin_mark_empty(directory_draw_id());
-    }
-    uint64_t site = 0;
-    for (uint32_t member = 0; member < engine->settings->node_count; member++) {
-        const char *address = engine->settings->nodes[member].peer_advertise;
-        site = digest_128(address, strlen(address), site).low;
-    }
-    origin = takeover_origin_for_id(engine->settings, origin);
-    return origin_draw_cluster_id(origin, site, clock_wall_us(), directory_draw_id());
-}
-
 static void fill_core_settings(const struct engine *engine,
+                               uint64_t revision,
                                struct paxos_settings *out_settings)
 {
     const struct settings *settings = engine->settings;
@@ -256,7 +240,7 @@ static void fill_core_settings(const struct engine *engine,
         .member_index = layout->address_book.own_index,
         .member_count = layout->member_count,
         .incarnation = engine->recovery.incarnation,
-        .fresh_cluster_id = draw_cluster_id(engine),
+        .fresh_cluster_id = starting_draw_cluster_id(engine, revision),
         .origin = engine->recovery.base.origin,
         .boot = engine->recovery.boot,
         .nonce = entropy_draw_u64(),
@@ -273,10 +257,8 @@ static void fill_core_settings(const struct engine *engine,
         .joins = layout->joins,
         .has_moved = layout->home.has_moved,
         .is_replica = settings->is_replica,
-        .restores = starting_has(engine->starting, SET_RESTORE) ||
-                    (!engine->starting->may_found &&
-                     !starting_has(engine->starting, DISK_CONFIG) &&
-                     !starting_has(engine->starting, DISK_RESTORED)),
+        .awaits_order =
+            !engine->starting->may_found && !starting_has(engine->starting, DISK_CONFIG),
         .adopts = engine->recovery.is_adopted,
     };
     paxos_set_timers(out_settings, (uint32_t)settings->heartbeat_ms);
@@ -422,25 +404,21 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .expects_returning = engine->settings->is_rejoin,
         .rejoin.is_replaced = starting_has(engine->starting, DISK_REPLACED),
         .is_unlisted = engine->settings->is_unlisted,
-        // A recovery drops the entries of the members that are to join it.
-        .needs_entry = engine->settings->as_etcd.is_on &&
-                       !starting_has(engine->starting, SET_RECOVER),
+        .needs_entry = engine->settings->as_etcd.is_on,
         .never_founds = engine->settings->as_etcd.is_on && engine->settings->is_join,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
-    fill_core_settings(engine, &settings.core);
+    fill_core_settings(engine, kv != NULL ? kv_revision(kv) : 0, &settings.core);
     settings.has_jump =
         text_parse_u64(view_of_text(engine->settings->jump), &settings.jump);
     if (starting_has(engine->starting, WAS_STAGED)) {
         settings.rejoin.is_applying = true;
         settings.rejoin.former = engine->starting->former;
     }
-    // Later snapshots have no origin. But a restore marks the cluster id, or else makes revisions
-    // larger than any other cluster has (C10).
+    // Later snapshots have no origin, but a restore marks the cluster id (C10).
     settings.core.is_restored =
         origin_is_one(engine->recovery.base.origin) ||
-        origin_has_chosen_jump(engine->recovery.core.config.cluster_id) ||
-        (kv != NULL && kv_revision(kv) >= ORIGIN_REVISION_GAP);
+        origin_is_restored_cluster(engine->recovery.core.config.cluster_id);
     engine->replica = replica_new(&settings, &callbacks, &engine->recovery);
 }
 

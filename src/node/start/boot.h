@@ -26,9 +26,9 @@
 #include "node/run/security.h"
 #include "node/run/step_trace.h"
 #include "node/run/warning_log.h"
-#include "node/start/bootstrap_warnings.h"
 #include "node/start/etcd_join.h"
 #include "node/start/membership.h"
+#include "node/start/start_warnings.h"
 #include "node/start/starting.h"
 #include "node/start/times_file.h"
 
@@ -59,7 +59,7 @@ struct engine {
     struct membership membership;
     struct etcd_join etcd_join;
     struct peer_discovery discovery;
-    struct bootstrap_warnings bootstrap_warnings;
+    struct start_warnings start_warnings;
     struct starting *starting; // owned by the server
     struct members_writer members_writer;
     struct times_file times_file;

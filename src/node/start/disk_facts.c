@@ -6,7 +6,6 @@
 
 #include "engine/replica/origin.h"
 #include "engine/wal/fields.h"
-#include "engine/wal/restored.h"
 #include "engine/wal/small_files.h"
 #include "node/datadir/notes.h"
 #include "node/start/directory.h"
@@ -34,8 +33,7 @@ has_note(const struct files *files, const char *name, struct error *out, int *er
 static void take_usage(bool *facts, const struct files *files)
 {
     struct wal_recovery log = {0};
-    if (!facts[DISK_NODE] ||
-        !(facts[SET_ETCD] || facts[SET_RESTORE] || facts[DISK_BY_SETTING])) {
+    if (!facts[DISK_NODE] || !(facts[SET_ETCD] || facts[DISK_ORDERED])) {
         return;
     }
     enum datadir_usage usage = datadir_find_usage(files, &log);
@@ -69,6 +67,8 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     struct error note = {0};
     char why[HALTED_BYTES];
     int error = datadir_list(files, &listing);
+    error = error == 0 ? note_read_source(files, &found->source) : error;
+    found->peer_facts.staged = found->source.backup;
     found->kept = datadir_find_kept(files);
     facts[DISK_NODE] = listing.has[PART_SUPERBLOCK];
     facts[DISK_KEPT] = listing.kept[KEPT_RECOVERY] > 0 || listing.kept[KEPT_REJOIN] > 0;
@@ -79,57 +79,41 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     if (facts[DISK_HALTED]) {
         (void)error_set(&found->detail, "%s", why);
     }
-    facts[DISK_BY_SETTING] =
-        has_note(files, RESTORED_NOTE_NAME, &found->restored, &error);
+    facts[DISK_ORDERED] = has_note(files, NOTE_ORDERED, &note, &error);
     facts[DISK_IMPORTING] = has_note(files, NOTE_IMPORTING, &note, &error);
     facts[DISK_TWICE] = has_note(files, NOTE_TWICE, &note, &error);
     facts[DISK_REPLACED] =
         has_note(files, NOTE_REPLACED, &note, &error) && take_successor(found, note.text);
-    facts[WAS_OUTLIVED] |= has_note(files, NOTE_OUTLIVED, &note, &error) &&
-                           strcmp(note.text, found->peer_facts.settings->recover) == 0;
-    facts[WAS_FORCED] |= facts[SET_FORCE] && strcmp(note.text, FORCED) == 0;
-    (void)has_note(files, NOTE_STAYED, &found->peer_facts.stayed, &error);
+    facts[WAS_FORCED] |= facts[SET_FORCE] &&
+                         has_note(files, NOTE_OUTLIVED, &note, &error) &&
+                         strcmp(note.text, FORCED) == 0;
     take_usage(facts, files);
     return error;
 }
 
 /*
- * Records a decision that a restart must not undo: the node has given way to another cluster
- * (YIELD), has served beside its successor (STAYED), or has had a quorum (OUTLIVED). After a
- * quorum, a recovery setting that was left in place is spent: it must not act at a later outage.
+ * Records a decision that a restart must not undo: the node has met its successor (YIELD), or has
+ * had a quorum (OUTLIVED). That spends force-new-cluster, which must not act at a later outage.
  */
-int disk_facts_note(struct disk_facts *found,
+int disk_facts_note(const struct disk_facts *found,
                     const struct files *files,
                     const struct start_plan *plan)
 {
-    struct peer_facts *peer_facts = &found->peer_facts;
-    enum start_action action = plan->action;
+    const struct peer_facts *peer_facts = &found->peer_facts;
     struct error note = {0};
-    if (action == DO_YIELD && plan->reason == WHY_REPLACED) {
+    if (plan->action == DO_YIELD) {
         (void)error_set(&note, "%s %s", field_format_id(peer_facts->cluster_id).text,
                         field_format_id(peer_facts->other).text);
         return note_write(files, NOTE_REPLACED, note.text);
     }
-    if (action == DO_NOTE_OUTLIVED || action == DO_YIELD) {
-        return note_write(
-            files, action == DO_YIELD ? NOTE_TWICE : NOTE_OUTLIVED,
-            peer_facts->start.facts[SET_FORCE] ? FORCED : peer_facts->settings->recover);
-    }
-    if (action != DO_NOTE_STAYED) {
-        return 0;
-    }
-    (void)error_set(&note, "%s %.500s", field_format_id(peer_facts->other).text,
-                    peer_facts->stayed.text);
-    peer_facts->stayed = note;
-    return note_write(files, NOTE_STAYED, note.text);
+    return plan->action == DO_NOTE_OUTLIVED ? note_write(files, NOTE_OUTLIVED, FORCED)
+                                            : 0;
 }
 
-/* Forgets that a recovery setting was spent once it is removed or changed, so it can act again. */
 int disk_facts_drop_outlived(const struct disk_facts *found, const struct files *files)
 {
-    const bool *facts = found->peer_facts.start.facts;
-    return facts[WAS_OUTLIVED] || facts[WAS_FORCED] ? 0
-                                                    : note_remove(files, NOTE_OUTLIVED);
+    return found->peer_facts.start.facts[WAS_FORCED] ? 0
+                                                     : note_remove(files, NOTE_OUTLIVED);
 }
 
 /* ---- the files around it ---- */
@@ -188,7 +172,8 @@ enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *o
 void disk_facts_add_way_in(const struct settings *settings, struct error *out)
 {
     if (!settings->as_etcd.is_on) {
-        error_add(out, "start this node with --join");
+        error_add(out, "start this node %s",
+                  settings->awaits_bootstrap ? "again" : "with --join");
         return;
     }
     error_add(
@@ -214,13 +199,11 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
 {
     const struct peer_facts *peer_facts = &found->peer_facts;
     const struct settings *settings = peer_facts->settings;
-    const struct id_text cluster = field_format_id(peer_facts->cluster_id);
     const struct id_text other = field_format_id(peer_facts->other);
     struct error texts[8] = {0};
     disk_facts_add_way_in(settings, &texts[0]);
     const struct start_word words[] = {
         {"join", texts[0].text},
-        {"cluster", cluster.text},
         {"other",
          peer_facts->start.facts[DISK_REPLACED] ? found->successor.text : other.text},
         {"newer", format_names(address_book, peer_facts->newer, &texts[1])},
@@ -235,16 +218,11 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
              : "other members"},
         {"best", format_names(address_book, 1u << peer_facts->takeover.best, &texts[7])},
         {"found", peer_facts->takeover.data.text},
-        {"later", peer_facts->later.text},
         {"node", settings->nodes[settings->node_index].name},
         {"directory", settings->data_directory},
         {"data", settings->as_etcd.directory},
         {"url", settings->join_url},
-        {"backup", settings->restore},
-        {"recover", settings->recover},
-        {"survivor", peer_facts->recovery.node},
         {"kept", found->kept.text},
-        {"restored", found->restored.text},
         {"detail", found->detail.text},
         {"former", found->former_name},
         {"failure", found->failure.text},

@@ -7,13 +7,14 @@
 #define CONSENS_NODE_START_DISK_FACTS_H
 
 #include "node/datadir/inspect.h"
+#include "node/datadir/notes.h"
 #include "node/start/decision/peer_facts.h"
 
 struct disk_facts {
     struct peer_facts peer_facts;
     struct paxos_id stored_id; // the cluster in the superblock
     struct datadir_name kept;
-    struct error restored;  // when, and from which backup
+    struct source_note source;
     struct error successor; // its id, with DISK_REPLACED
     struct error detail;    // of a refusal
     const char *former_name;
@@ -26,10 +27,10 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files);
 enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *out_error);
 
 /* Writes the note that the plan asks for, if any. Returns 0 or an errno. */
-int disk_facts_note(struct disk_facts *found,
+int disk_facts_note(const struct disk_facts *found,
                     const struct files *files,
                     const struct start_plan *plan);
-/* Removes the note for another value of server/recover. Returns 0 or an errno. */
+/* Removes the note of force-new-cluster once the flag is gone. Returns 0 or an errno. */
 int disk_facts_drop_outlived(const struct disk_facts *found, const struct files *files);
 
 /* `address_book` names the peers, and may be NULL before the node runs. */

@@ -132,7 +132,6 @@ void membership_ask_url(struct member_index_sources *sources,
     facts[URL_ABSENT] =
         join_find_index(&listing.address_book, own_name) == PAXOS_MEMBERS_MAX;
     peer_facts->other = listing.cluster_id;
-    facts[DISK_STAYED] = peer_facts_has_stayed(peer_facts, listing.cluster_id);
     if (!facts[URL_OTHER]) {
         sources->told = listing.address_book;
     }

@@ -8,13 +8,14 @@
 #include "engine/replica/origin.h"
 #include "engine/wal/restored.h"
 #include "node/run/members_writer.h"
-#include "node/start/decision/peer_facts.h"
 #include "node/start/directory.h"
 #include "node/start/restore.h"
 #include "node/start/state_file.h"
 #include "protocol/wire/member_info.h"
 
 #include <string.h>
+
+enum { RECOVERY_GENERATION = 1 }; // of the first Config of a recovered cluster
 
 /* ---- the new cluster ---- */
 
@@ -23,16 +24,14 @@
  * settings list. The node keeps its index among those: they expect it there.
  */
 static struct paxos_config draw_config(const struct settings *settings,
-                                       struct paxos_id origin,
+                                       struct paxos_id cluster_id,
                                        const struct recover_chance *chance)
 {
     uint32_t member = settings->node_index;
     const struct settings_node *own = &settings->nodes[member];
-    uint64_t site = digest_128(own->peer_advertise, strlen(own->peer_advertise), 0).low;
     struct paxos_id incarnation = chance->incarnation;
     struct paxos_config config = {
-        .cluster_id =
-            origin_draw_cluster_id(origin, site, chance->wall_us, chance->cluster),
+        .cluster_id = cluster_id,
         .epoch = 1,
         .member_count = member + 1,
         .started = 1,
@@ -56,21 +55,26 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     restore_prepare(replay->kv, &head, "", job->jump);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
-    struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
-    config.cluster_id = origin_mark_successor(config.cluster_id, replay->head.cluster_id);
+    const struct source_note source = {replay->head.cluster_id, .is_recovery = true};
+    const struct paxos_id cluster_id =
+        restore_draw_cluster_id(base.origin, source.predecessor, head.revision,
+                                job->chance.wall_us, job->chance.cluster);
+    const struct paxos_config config =
+        draw_config(job->settings, cluster_id, &job->chance);
     // A node that starts as etcd, and this command, take the node's name from its address book.
     struct address_book address_book = {.own_index = job->settings->node_index};
     memcpy(address_book.infos[address_book.own_index].name,
            job->settings->nodes[address_book.own_index].name, MEMBER_NAME_BYTES);
     int error = restored_format_member(stage, &base, &config);
     error = error != 0 ? error : members_writer_write(stage, &address_book);
+    error = error != 0 ? error : note_write_source(stage, &source);
     return error == 0 ? state_file_write(stage, replay->kv, &head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
 
 /*
  * True if a recovery wrote these files and no node has run on them. A second one would lose the
- * mark in the cluster id by which old members recognize their successor (Z13).
+ * mark in the cluster id by which old members recognize their successor (Z16).
  */
 static bool is_just_recovered(const struct recover_job *job)
 {
@@ -116,8 +120,10 @@ int recover_read(struct recover_job *job, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    const struct backup data = {.kv = job->replay->kv};
-    return restore_choose_jump(settings, &(struct restore_order){0}, &data, &job->jump,
+    const struct restore_order order =
+        restore_order_of(job->order != NULL ? job->order : &(struct bootstrap_order){0},
+                         job->chance.wall_us);
+    return restore_choose_jump(settings, &order, kv_revision(job->replay->kv), &job->jump,
                                out_error);
 }
 

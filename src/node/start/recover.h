@@ -1,5 +1,6 @@
 /*
- * recover.h - makes a stopped node a new cluster of one, for `consens recover --force` (Z10).
+ * recover.h - makes a stopped node a new cluster of one, for `consens recover --force`,
+ * `consens bootstrap --from-node` and force-new-cluster (Z10).
  *
  * A superblock with the new Config and a snapshot of the state replace its files, which are kept.
  *
@@ -11,6 +12,7 @@
 #include "config/settings.h"
 #include "node/datadir/inspect.h"
 #include "node/start/offline_replay.h"
+#include "protocol/wire/bootstrap.h"
 
 struct recover_chance {
     struct paxos_id incarnation; // both are random
@@ -23,6 +25,7 @@ struct recover_job {
     const struct files *files; // locked and settled
     struct offline_replay *replay;
     struct recover_chance chance;
+    const struct bootstrap_order *order; // or NULL
     bool renames;             // the settings' name is meant to replace the directory's
     uint64_t jump;            // of the revision, after recover_read()
     struct datadir_name kept; // the old files, after recover_write()

@@ -15,10 +15,9 @@ void restore_prepare(struct kv *kv,
                      uint64_t jump)
 {
     kv_forget_members(kv);
-    if (jump == ORIGIN_JUMP_BY_CLOCK) {
-        kv_leave_cluster(kv, ORIGIN_REVISION_GAP, 0);
-    } else {
-        kv_leave_cluster(kv, jump, 0);
+    // The clock's jump follows when the cluster forms, so that all founders get the same state.
+    kv_leave_cluster(kv, jump == ORIGIN_JUMP_BY_CLOCK ? 0 : jump, 0);
+    if (jump != ORIGIN_JUMP_BY_CLOCK) {
         kv_raise_level(kv, LEVEL_IMPORTS); // as 0.10.0 does with an old backup
     }
     head->cluster_id = origin_of(head->digest, word, jump);
@@ -30,6 +29,7 @@ void restore_prepare(struct kv *kv,
 int restore_write(const struct files *files,
                   struct kv *kv,
                   const struct snapshot_head *head,
+                  const struct source_note *source,
                   struct paxos_id incarnation,
                   struct progress_bar *progress,
                   struct error *out_error)
@@ -45,6 +45,7 @@ int restore_write(const struct files *files,
         return ENGINE_EXIT_DIRECTORY;
     }
     struct error why = {0};
+    error = error == 0 ? note_write_source(files, source) : error;
     if (error != 0) {
         (void)error_set(&why, "%s", files_strerror(error).text);
     } else if (state_file_write_shown(files, kv, head, progress, &why)) {
@@ -58,56 +59,43 @@ int restore_write(const struct files *files,
     return ENGINE_EXIT_DISK_FAILED;
 }
 
-bool restore_write_cleared(const struct files *files,
-                           struct backup *backup,
-                           struct error *out_why)
+static bool write_cleared(const struct files *files,
+                          struct backup *backup,
+                          struct paxos_id incarnation,
+                          struct error *out_why)
 {
     struct wal_base base = snapshot_base_of(&backup->head);
     base.origin = backup->head.cluster_id;
-    int error = restored_format_cleared(files, &base, directory_draw_id());
+    int error = restored_format_cleared(files, &base, incarnation);
     return error == 0 ? state_file_write(files, backup->kv, &backup->head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
 
-static int write_directory(const struct settings *settings,
-                           struct kv *kv,
-                           const struct snapshot_head *head,
-                           struct progress_bar *progress,
-                           struct error *out_error)
+bool restore_write_cleared(const struct files *files,
+                           struct backup *backup,
+                           struct error *out_why)
 {
-    struct files files;
-    struct error why = {0};
-    int code = (int)directory_make_parent(settings, out_error);
-    if (code == ENGINE_EXIT_OK) {
-        code =
-            (int)directory_open(&files, settings->data_directory, FOR_RESCUE, out_error);
-    }
-    if (code != ENGINE_EXIT_OK) {
-        return code;
-    }
-    code = restore_write(&files, kv, head, directory_draw_id(), progress, &why);
-    if (code != ENGINE_EXIT_OK) {
-        (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
-                        why.text);
-    }
-    files_close_directory(&files);
-    return code;
+    return write_cleared(files, backup, directory_draw_id(), out_why);
 }
 
-/* A foreign file keeps its revisions, as with etcd's own restore, so that watchers resume (C10). */
+/* ---- revisions and ids (C10) ---- */
+
 int restore_choose_jump(const struct settings *settings,
                         const struct restore_order *order,
-                        const struct backup *backup,
+                        uint64_t revision,
                         uint64_t *out_jump,
                         struct error *out_error)
 {
     const char *name = order->has_jump ? "--bump-revision" : "server/bump-revision";
     *out_jump = order->jump;
     if (!order->has_jump && !text_parse_u64(view_of_text(settings->jump), out_jump)) {
-        *out_jump = backup->is_foreign ? 0 : ORIGIN_JUMP_BY_CLOCK;
-        return ENGINE_EXIT_OK;
+        *out_jump = ORIGIN_JUMP_BY_CLOCK;
+        if (origin_is_clock_set(order->wall_us)) {
+            return ENGINE_EXIT_OK;
+        }
+        (void)error_set(out_error, START_NO_CLOCK ". Nothing was changed");
+        return ENGINE_EXIT_SETTINGS;
     }
-    uint64_t revision = kv_revision(backup->kv);
     uint64_t jump_max =
         revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;
     if (*out_jump > jump_max) {
@@ -119,6 +107,54 @@ int restore_choose_jump(const struct settings *settings,
         return ENGINE_EXIT_SETTINGS;
     }
     return ENGINE_EXIT_OK;
+}
+
+struct restore_order restore_order_of(const struct bootstrap_order *order,
+                                      uint64_t wall_us)
+{
+    struct restore_order options = {.word = "", .wall_us = wall_us};
+    options.has_jump = text_parse_u64(view_of_text(order->jump), &options.jump);
+    return options;
+}
+
+struct id_text restore_source_of(const struct backup *backup)
+{
+    const struct cs_digest digest = backup->head.digest;
+    return field_format_id((struct paxos_id){.high = digest.high, .low = digest.low});
+}
+
+struct paxos_id restore_draw_cluster_id(struct paxos_id origin,
+                                        struct paxos_id predecessor,
+                                        uint64_t revision,
+                                        uint64_t wall_us,
+                                        struct paxos_id random)
+{
+    if (!origin_is_one(origin)) {
+        return origin_mark_empty(random);
+    }
+    struct paxos_id id = origin_draw_cluster_id(origin, revision, wall_us, random);
+    return id_is_none(predecessor) ? id : origin_mark_successor(id, predecessor);
+}
+
+/* ---- the two ways to restore ---- */
+
+/* Makes the backup the state of a restored directory. Returns 0 or an exit code. */
+static int convert(const struct settings *settings,
+                   struct backup *backup,
+                   const struct restore_order *order,
+                   struct source_note *out_source,
+                   struct error *out_error)
+{
+    uint64_t jump = 0;
+    int code =
+        restore_choose_jump(settings, order, kv_revision(backup->kv), &jump, out_error);
+    if (code == ENGINE_EXIT_OK) {
+        *out_source = (struct source_note){backup->head.cluster_id,
+                                           restore_source_of(backup), false};
+        kv_suspend_tokens(backup->kv);
+        restore_prepare(backup->kv, &backup->head, order->word, jump);
+    }
+    return code;
 }
 
 int restore_directory(const struct settings *settings,
@@ -134,16 +170,61 @@ int restore_directory(const struct settings *settings,
                         settings->nodes[settings->node_index].name);
         return ENGINE_EXIT_SETTINGS;
     }
-    uint64_t jump = 0;
-    int code = restore_choose_jump(settings, order, backup, &jump, out_error);
+    struct source_note source;
+    struct files files;
+    struct error why = {0};
+    int code = convert(settings, backup, order, &source, out_error);
+    code =
+        code == ENGINE_EXIT_OK ? (int)directory_make_parent(settings, out_error) : code;
+    if (code == ENGINE_EXIT_OK) {
+        code =
+            (int)directory_open(&files, settings->data_directory, FOR_RESCUE, out_error);
+    }
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    kv_suspend_tokens(backup->kv);
-    restore_prepare(backup->kv, &backup->head, order->word, jump);
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,
                                       .keys = kv_item_count(backup->kv)};
-    return write_directory(settings, backup->kv, &backup->head, order->progress,
-                           out_error);
+    code = restore_write(&files, backup->kv, &backup->head, &source, directory_draw_id(),
+                         order->progress, &why);
+    if (code != ENGINE_EXIT_OK) {
+        (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
+                        why.text);
+    }
+    files_close_directory(&files);
+    return code;
+}
+
+struct staged_backup {
+    struct backup *backup;
+    struct source_note source;
+    struct paxos_id incarnation;
+};
+
+static bool fill_stage(const struct files *stage, void *context, struct error *out_why)
+{
+    const struct staged_backup *staged = context;
+    int error = note_write(stage, NOTE_ORDERED, "consens bootstrap");
+    error = error == 0 ? note_write_source(stage, &staged->source) : error;
+    return error == 0 ? write_cleared(stage, staged->backup, staged->incarnation, out_why)
+                      : error_set(out_why, "%s", files_strerror(error).text);
+}
+
+int restore_replace(const struct settings *settings,
+                    const struct files *files,
+                    struct backup *backup,
+                    const struct restore_order *order,
+                    struct paxos_id incarnation,
+                    struct error *out_error)
+{
+    const char *path = settings->data_directory;
+    struct staged_backup staged = {backup, .incarnation = incarnation};
+    struct datadir_change change = {FATE_DROP, fill_stage, .context = &staged};
+    int code = convert(settings, backup, order, &staged.source, out_error);
+    // The preallocated log goes first, because the backup may need its space.
+    code = code == ENGINE_EXIT_OK ? (int)directory_drop(files, path, out_error) : code;
+    return code == ENGINE_EXIT_OK
+               ? (int)directory_replace(files, path, &change, out_error)
+               : code;
 }

@@ -6,13 +6,16 @@
  */
 #include "node/start/starting.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "engine/paxos/member.h"
 #include "node/run/halt_messages.h"
 #include "node/start/boot.h"
 #include "node/start/directory.h"
+#include "node/start/order.h"
 #include "node/start/probe.h"
 #include "node/start/recover.h"
+#include "node/start/restore.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_import.h"
 
@@ -86,7 +89,7 @@ static enum engine_exit enter_stage(struct starting *starting,
     }
     staged->is_join = true; // this directory only joins
     staged->is_adopt = false;
-    staged->restore[0] = staged->recover[0] = '\0';
+    staged->has_removed_order = false;
     starting->former = starting->found.stored_id;
     log_line(LOG_LEVEL_INFO,
              "event=rejoining meaning=\"this node is no longer a member. With "
@@ -198,8 +201,11 @@ enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
     struct offline_replay replay = {0};
-    struct recover_job job = {engine->settings, &engine->files, &replay,
+    struct recover_job job = {engine->settings,
+                              &engine->files,
+                              &replay,
                               .chance = recover_draw_chance(),
+                              .order = &engine->starting->found.peer_facts.order,
                               .renames = engine->starting->is_renamed};
     log_line(LOG_LEVEL_INFO, "event=recovery_begins");
     int code = recover_read(&job, out_error);
@@ -227,7 +233,7 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
                  (unsigned long long)kv_item_count(replay.kv),
                  engine->settings->data_directory, job.kept.text,
                  starting_has(engine->starting, SET_FORCE) ? "force-new-cluster"
-                                                           : "server/recover");
+                                                           : "consens bootstrap");
     }
     kv_destroy(&replay.kv);
     return (enum engine_exit)code;
@@ -237,7 +243,9 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
 {
     const struct settings *settings = engine->settings;
     struct datadir_change change = {.fate = FATE_RECOVERY};
-    if (starting_has(engine->starting, SET_OUTSIDER) || settings->node_count == 1) {
+    uint64_t survivor =
+        member_name_digest(engine->starting->found.peer_facts.order.survivor);
+    if (member_index_find_node(settings, survivor) == NULL) {
         members_writer_read(
             &engine->files,
             &engine->membership.sources.told); // the settings lack the survivor
@@ -257,18 +265,18 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
 static enum engine_exit
 replace_files(struct engine *engine, enum start_action action, struct error *out_error)
 {
-    struct starting *starting = engine->starting;
     if (action == DO_DISCARD) {
-        log_line(
-            LOG_LEVEL_INFO,
-            "event=restore_begins_again meaning=\"this directory was never part of a "
-            "cluster, and is emptied\"");
+        log_line(LOG_LEVEL_INFO,
+                 "event=bootstrap_abandoned meaning=\"this directory was never part of a "
+                 "cluster, and is emptied\"");
         return directory_drop(&engine->files, engine->settings->data_directory,
                               out_error);
     }
     if (action == DO_RESTORE) {
-        return restore_setting_write(&starting->restore_setting, &starting->found,
-                                     &engine->files, out_error);
+        order_restore(engine);
+        return directory_check(engine->settings->data_directory,
+                               datadir_settle(&engine->files, &(struct datadir_name){}),
+                               out_error);
     }
     if (action == DO_IMPORT) {
         return takeover_import(engine, out_error);
@@ -291,6 +299,8 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
         code = code == ENGINE_EXIT_OK ? read_disk(engine, out_error) : code;
     }
     starting->next = DO_NOTHING;
+    order_drop_upload(engine);
+    facts_of(starting)[FILES_MARK] = order_has_mark(engine);
     sources->settings = engine->settings;
     members_writer_load(&engine->members_writer, &engine->files, &sources->stored);
     facts_of(starting)[INDEX_GIVEN] = sources->has_new_index = starting->has_new_index;
@@ -351,12 +361,25 @@ enum engine_exit starting_choose_index(struct engine *engine, struct error *out_
         facts_of(starting)[DISK_MISPLACED] = true;
         halt_message_misplaced(engine, &starting->found.detail);
     }
+    facts_of(starting)[SELF_NO_CLOCK] =
+        !origin_has_chosen_jump(
+            takeover_origin_for_id(engine->settings, engine->recovery.base.origin)) &&
+        !origin_is_clock_set(clock_wall_us());
     while ((action = step(starting, START_PLACED, &code, out_error)) == DO_ASK_PORT) {
         facts_of(starting)[PORT_DIALED] =
             probe_finds_peer(engine->settings, NULL, 0, PROBE_ROUND_MS);
     }
     starting->may_found = action == DO_FOUND;
+    engine->membership.layout.joins |= action == DO_WAIT;
     return code;
+}
+
+struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t revision)
+{
+    const struct paxos_id origin =
+        takeover_origin_for_id(engine->settings, engine->recovery.base.origin);
+    return restore_draw_cluster_id(origin, engine->starting->found.source.predecessor,
+                                   revision, clock_wall_us(), directory_draw_id());
 }
 
 /* ---- while the node runs ---- */
@@ -366,21 +389,39 @@ static void explain_warnings(struct engine *engine, const struct start_plan *pla
 {
     struct starting *starting = engine->starting;
     for (size_t i = 0; i < START_WARNINGS; i++) {
-        starting->warnings[i].text[0] = '\0';
-        if (plan->warnings[i] != WHY_NONE) {
-            (void)disk_facts_explain(&starting->found, plan->warnings[i],
-                                     replica_address_book(engine->replica),
-                                     &starting->warnings[i]);
+        enum engine_exit code = disk_facts_explain(&starting->found, plan->warnings[i],
+                                                   replica_address_book(engine->replica),
+                                                   &starting->warnings[i]);
+        if (i == WARNING_OF_BOOTSTRAP) {
+            starting->is_order_refused = code != ENGINE_EXIT_OK;
         }
     }
 }
 
-/* Carries out a plan while the node runs: an exit, or a restart so that files can be replaced. */
+/* The mark goes first: after a crash it could otherwise found a second cluster. */
+static void use_mark(struct engine *engine, struct start_plan *plan)
+{
+    bool *facts = facts_of(engine->starting);
+    if (facts[FILES_MARK] &&
+        (plan->action == DO_FOUND || facts[DISK_CONFIG] || facts[SELF_LEARNER])) {
+        facts[FILES_MARK] = false;
+        bool is_gone = order_remove_mark(engine);
+        plan->action = plan->action == DO_FOUND && !is_gone ? DO_NOTHING : plan->action;
+    }
+}
+
+/*
+ * Carries out a plan while the node runs: a new cluster, an exit, or a restart so that files can be
+ * replaced.
+ */
 static void act(struct engine *engine, const struct start_plan *plan)
 {
     struct starting *starting = engine->starting;
     note(engine, plan);
-    if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
+    if (plan->action == DO_FOUND) {
+        uint64_t revision = kv_revision(replica_state(engine->replica));
+        replica_found(engine->replica, starting_draw_cluster_id(engine, revision));
+    } else if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
         struct error why;
         engine->exit_code =
             (int)disk_facts_explain(&starting->found, plan->reason, NULL, &why);
@@ -391,6 +432,15 @@ static void act(struct engine *engine, const struct start_plan *plan)
         starting->next = plan->action;
         engine->exit_code = ENGINE_EXIT_AGAIN;
     }
+}
+
+void starting_resume(struct engine *engine)
+{
+    struct starting *starting = engine->starting;
+    peer_facts_resume_order(&starting->found.peer_facts, clock_now_ms());
+    starting->watch_ms = 0;
+    starting_watch(engine,
+                   clock_now_ms()); // a report of the last run's facts would mislead
 }
 
 /* The start's decision goes on while the node runs, because only then do its peers respond. */
@@ -408,12 +458,12 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
         atomic_load(&engine->is_stop_requested)) {
         return;
     }
-    if (is_regular && starting_has(starting, SET_RESTORE) &&
-        !starting_has(starting, DISK_CONFIG)) {
-        restore_setting_look(&starting->restore_setting, &starting->found, now_ms);
-    }
-    const struct start_plan plan =
+    struct start_plan plan =
         peer_facts_step(peer_facts, engine->replica, &engine->membership.layout, now_ms);
+    if (peer_facts->uploaded_bytes > 0 && !starting_has(starting, ORDER_RESTORE)) {
+        order_drop_upload(engine);
+    }
+    use_mark(engine, &plan);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
         explain_warnings(engine, &plan);

@@ -8,7 +8,6 @@
 #define CONSENS_NODE_START_STARTING_H
 
 #include "node/start/disk_facts.h"
-#include "node/start/restore_setting.h"
 
 struct engine;
 
@@ -20,8 +19,8 @@ struct starting { // begins as zero, and lasts as long as the process
     struct settings renamed; // from then on; before, it has no nodes
     bool has_new_index;      // the next run takes the own index of `address_book` (Z6)
     struct address_book address_book;
-    struct restore_setting restore_setting;
     struct error warnings[START_WARNINGS]; // for the status; "": none
+    bool is_order_refused;                 // the warning of bootstrap is final
     uint64_t watch_ms;                     // of the next regular step
     // While the node runs on a stage (Z14):
     struct paxos_id former; // the cluster of the old files
@@ -46,6 +45,10 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
  * Once the log is open: fills in the members' layout. With --join=URL this may block for a while.
  */
 enum engine_exit starting_choose_index(struct engine *engine, struct error *out_error);
+/* The id for a cluster that this node founds now, from a state of that revision. */
+struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t revision);
+/* Before the first turn of a run. */
+void starting_resume(struct engine *engine);
 /* After each turn. It may set the engine's exit code. */
 void starting_watch(struct engine *engine, uint64_t now_ms);
 /* The core has found that the node is no member. True: it must restart, and not exit. */

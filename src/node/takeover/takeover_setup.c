@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "node/start/nearby_data.h"
 
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

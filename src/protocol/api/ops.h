@@ -256,6 +256,9 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(BRAKE, brake, 39, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,               \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+    X(BOOTSTRAP, bootstrap, 55, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, /* dispatch.c */ \
+      TAKES_KEY | TAKES_VALUE,                                                           \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(UNDO, undo, 45, LEVEL_BASE, OP_IS_READ, NEEDS_READ,                                \
       TAKES_KEY | TAKES_PREFIX | TAKES_END | TAKES_SCOPE | TAKES_AFTER |                 \
       TAKES_NAMED_REVISION | TAKES_UNDO,                                                 \
@@ -270,7 +273,7 @@ enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 48 // larger than any
+        OP_NUMBERS = 56 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates

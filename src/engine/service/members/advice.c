@@ -94,7 +94,7 @@ enum kind { // of the data directory at a member's address
     MEMBER, // votes in this node's cluster, or is forming one with it
     COPY,   // has data of this cluster, but may be outdated and cannot vote (M1)
     EMPTY,
-    AWAITING,     // empty, and founds no empty cluster (C11), as with server/restore
+    AWAITING,     // empty, and waits for a cluster or an order (C11)
     RESTORED,     // has no Config, and cannot form a cluster with this node
     OTHER_BACKUP, // likewise, and both were restored
     OTHER_WORD,
@@ -110,7 +110,7 @@ struct survey {
     bool is_learner;
     bool has_config;
     bool is_restored;
-    bool restores; // it has server/restore, and no cluster yet
+    bool awaits_order; // it has no cluster yet, and founds none by itself
     bool is_begun; // a Config lacks START: here, or on all voters if this node is empty
 };
 
@@ -160,7 +160,7 @@ static enum kind find_kind_of_awaiting(const struct survey *survey)
     if (survey->has_config || survey->is_learner) {
         return EMPTY;
     }
-    return survey->restores && !survey->is_restored ? MEMBER : AWAITING;
+    return survey->awaits_order ? MEMBER : AWAITING;
 }
 
 static enum kind
@@ -190,7 +190,7 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t m
     }
     if (is_empty) {
         bool is_new = !survey->has_config && !survey->is_learner &&
-                      !survey->is_restored && !survey->restores;
+                      !survey->is_restored && !survey->awaits_order;
         return is_new ? MEMBER : EMPTY;
     }
     return is_restored ? find_kind_of_restored(replica, survey, status.cluster_id)
@@ -208,7 +208,7 @@ static struct survey take_survey(const struct replica *replica)
         .has_config = config->member_count > 0,
         .is_restored =
             replica_storage_of(replica).snapshot_slot > 0 && config->started == 0,
-        .restores = replica_settings_of(replica)->core.restores,
+        .awaits_order = replica_settings_of(replica)->core.awaits_order,
     };
     uint32_t forming = 0;
     survey.is_begun = survey.has_config && config->started == 0;
@@ -307,11 +307,9 @@ static void add_forming_steps(const struct replica *replica,
                            out);
         return;
     }
-    if (survey->restores || survey->members[AWAITING] != 0) {
-        error_add(out,
-                  ". Give all founders the same readable backup as server/restore, or "
-                  "remove that setting from any that has it. If one waits for another "
-                  "reason, such as join = only, its own status says what to do");
+    if (!survey->is_restored && survey->members[AWAITING] != 0) {
+        advice_add_members(replica, ". The status of ", survey->members[AWAITING],
+                           " says what to do", out);
         return;
     }
     if (survey->is_begun) {
@@ -354,6 +352,9 @@ static bool
 add_forming(const struct replica *replica, const struct survey *survey, struct error *out)
 {
     uint32_t mismatched = find_foreign(survey) | survey->members[EMPTY];
+    if (survey->awaits_order && !survey->is_begun && find_foreign(survey) == 0) {
+        return false; // the warning `bootstrap` has the reason
+    }
     if (!survey->is_restored && mismatched == 0) {
         return !survey->has_config && survey->members[UNREACHABLE] == 0 &&
                add_waiting_founder(replica, out);
@@ -371,7 +372,7 @@ add_forming(const struct replica *replica, const struct survey *survey, struct e
 
 /* ---- a cluster that exists ---- */
 
-bool advice_add_recover_value(const struct replica *replica, struct error *out)
+bool advice_add_recovery(const struct replica *replica, struct error *out)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     const struct paxos_view *view = replica_view(replica);
@@ -379,7 +380,7 @@ bool advice_add_recover_value(const struct replica *replica, struct error *out)
         replica_rejoin(replica)->is_replaced) {
         return false;
     }
-    // Beside a successor, that value would make this node join it instead (Z13).
+    // Beside a successor, a second recovery would split the store again (Z13).
     const struct paxos_core *core = replica_core(replica);
     MEMBER_SET_FOREACH(member, view->peers)
     {
@@ -394,10 +395,9 @@ bool advice_add_recover_value(const struct replica *replica, struct error *out)
     error_add(
         out,
         "needed only if most voters have lost their data for good. Writes that only "
-        "lost disks or stopped replicas have are lost. To recover from this node "
-        "without a shell, restart all nodes with CONSENS_RECOVER=%s:%s: "
-        "(server/recover); see recovery.md",
-        replica_own_name(replica), field_format_id(config->cluster_id).text);
+        "lost disks or stopped replicas have are lost. To recover from this node, run "
+        "consens bootstrap --from-node %s (recovery.md)",
+        replica_own_name(replica));
     return true;
 }
 

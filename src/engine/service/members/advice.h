@@ -51,8 +51,8 @@ bool advice_add(const struct replica *replica, struct error *out);
 /* Appends "n1 is waiting for the cluster to form: all 3 nodes must be running". */
 void advice_add_forming(const struct replica *replica, struct error *out);
 
-/* Appends a text with this node's value for server/recover (Z13). False: it has none. */
-bool advice_add_recover_value(const struct replica *replica, struct error *out);
+/* Appends a text on how to recover from this node (Z13). False: it is no survivor. */
+bool advice_add_recovery(const struct replica *replica, struct error *out);
 
 /* ---- clones and moved members ---- */
 

@@ -170,11 +170,11 @@ static void add_starting(const struct replica *replica, struct error *out)
                   own);
         return;
     }
-    if (replica_view(replica)->role == PAXOS_FORMING && replica_applied(replica) == 0 &&
-        replica_settings_of(replica)->core.restores) {
+    if (replica_view(replica)->role == PAXOS_FORMING &&
+        replica_settings_of(replica)->core.awaits_order) {
         error_add(out,
-                  "%s is empty, and waits for data instead of founding a cluster. "
-                  "Nothing was applied; /-/status has the reason",
+                  "%s has no data, and waits for its cluster or for consens bootstrap. "
+                  "Nothing was applied; its log and /-/status say what to check first",
                   own);
         return;
     }

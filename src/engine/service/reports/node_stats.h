@@ -19,12 +19,11 @@ enum node_stats_warning {
     NODE_STATS_WARNING_CERTIFICATE, // it expires soon, or cannot be reloaded
     NODE_STATS_WARNING_SECRET,      // its file is unusable, or open to all local users
     NODE_STATS_WARNING_ETCD,        // the data directory is also etcd's
-    NODE_STATS_WARNING_UNUSED,      // the cluster was founded beside unused data
-    NODE_STATS_WARNING_ALONE,       // only the settings, or only the data, name peers
+    NODE_STATS_WARNING_ALONE,       // a cluster of one has peers in its settings
     NODE_STATS_WARNING_REALM,       // a node of another realm has called
-    NODE_STATS_WARNING_CLUSTERS,    // another one runs, or none is founded
-    NODE_STATS_WARNING_RESTORE,     // server/restore is set
-    NODE_STATS_WARNING_RECOVER,     // server/recover is set
+    NODE_STATS_WARNING_CLUSTERS,    // another one runs
+    NODE_STATS_WARNING_BOOTSTRAP, // the node waits for a cluster, or an order for the node
+    NODE_STATS_WARNING_RECOVER,   // force-new-cluster is set, or a removed setting
     // it is too small; the service adds this one (history_misses.h)
     NODE_STATS_WARNING_HISTORY,
     NODE_STATS_WARNING_FILES, // clients use nearly all open files

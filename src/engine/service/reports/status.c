@@ -161,7 +161,7 @@ static void write_assessment(const struct status_facts *facts, struct json *json
     json_put_u64_or_null(json, "backup_age_ms", overview->knows_backup,
                          overview->backup_age_ms);
     if (replica_lacks_quorum(facts->replica) &&
-        advice_add_recover_value(facts->replica, &recovery)) {
+        advice_add_recovery(facts->replica, &recovery)) {
         json_put_text(json, "recovery", recovery.text);
     }
 }

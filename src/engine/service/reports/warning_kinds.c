@@ -14,6 +14,7 @@ static const struct {
     {"address", "refused a member's new address"},
     {"advice", "a problem that needs an operator"},
     {"alone", "settings that disagree with the cluster's members"},
+    {"bootstrap", "to wait for a cluster"},
     {"certificate", "a problem with a certificate"},
     {"clone", "seen a clone of a member"},
     {"clusters", "a conflict with another cluster"},
@@ -31,9 +32,8 @@ static const struct {
     {"peer_secret", "a peer with another secret"},
     {"ports", "ports in the ephemeral range"},
     {"realm", "been contacted from another realm"},
-    {"recover", "server/recover set"},
+    {"recover", "a setting for a recovery left in place"},
     {"repair", "data to fetch from the other nodes"},
-    {"restore", "server/restore set"},
     {"secret", "a problem with the secret file"},
     {"slow_disk", "a slow disk"},
     {"slow_link", "a slow link"},
@@ -42,7 +42,6 @@ static const struct {
     {"snapshots", "failed to write a snapshot"},
     {"states_differ", "data that differs from another node's"},
     {"tokens", "no secret to enforce tokens"},
-    {"unused_data", "an unused data directory nearby"},
     {"vanished", "lost a file of the data directory"},
 };
 

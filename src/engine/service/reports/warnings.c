@@ -361,10 +361,9 @@ uint32_t warnings_collect(const struct replica *replica,
                           const struct security_stats *stats,
                           struct cs_buffer *out)
 {
-    static const char *const NAMES[] = {"peer_secret", "certificate", "secret",
-                                        "etcd_files",  "unused_data", "alone",
-                                        "realm",       "clusters",    "restore",
-                                        "recover",     "history",     "open_files"};
+    static const char *const NAMES[] = {
+        "peer_secret", "certificate", "secret",  "etcd_files", "alone",     "realm",
+        "clusters",    "bootstrap",   "recover", "history",    "open_files"};
     static_assert(sizeof NAMES / sizeof *NAMES == NODE_STATS_WARNINGS,
                   "enum figures_warning");
     struct list list = {.texts = out};

@@ -14,16 +14,20 @@ enum start_fact {
     SET_ETCD,      // the node was started as etcd
     SET_JOIN,      // server/join in any form, or initial-cluster-state=existing
     SET_URL,       // ... with a URL
-    SET_JOIN_ONLY, // ... with the value `only`
+    SET_WAITS,     // it has a secret, `insecure` or join = only, so it founds nothing by itself
     SET_REJOIN,
     SET_ADOPT,
     SET_FORCE,     // etcd's force-new-cluster
     SET_NAME,      // etcd's name, if the directory has another
-    SET_RESTORE,
-    SET_RECOVER,
-    SET_SURVIVOR,  // server/recover names this node
-    SET_OUTSIDER,  // ... or one that the settings do not list
-    SET_EVIDENCE,  // ... and has the form NODE:CLUSTER_ID:NAMES
+    SET_REMOVED,   // server/restore or server/recover, which no longer act
+
+    /* ---- the order of `consens bootstrap`, while it lasts ---- */
+    ORDER_FOUNDS,   // a new cluster, empty or restored; FILES_MARK counts too
+    ORDER_RESTORE,  // ... from a backup
+    ORDER_UPLOADED, // ... which has arrived
+    ORDER_STAGED,   // ... and which the directory holds
+    ORDER_RECOVER,  // a recovery of this node's cluster, from this node
+    ORDER_FOLLOW,   // ... or from another one
 
     /* ---- the node's directory ---- */
     DISK_NODE,       // it has a superblock
@@ -32,18 +36,15 @@ enum start_fact {
     DISK_STARTED,    // ... with START, so it may have voted
     DISK_UNUSED,     // no cluster can start with it unless it runs again
     DISK_RESTORED,   // it began with a backup or an import
-    DISK_BY_SETTING, // ... through server/restore
+    DISK_ORDERED,    // ... for an order
     DISK_IMPORTING,  // ... of etcd's files, which have not all been moved yet
     DISK_SAME,       // ... and still hold the data with which it got its Config
+    DISK_LOG,        // its log or snapshot has a slot
     DISK_KEPT,       // a subdirectory has the files of an earlier cluster
     DISK_HALTED,
     DISK_REMOVED,    // ... because its member was removed
     DISK_TWICE,      // it is the smaller of two recoveries
     DISK_REPLACED,   // it has stopped at its successor
-    DISK_STAYED,     // its cluster has served beside the successor that replies
-    DISK_LOST,       // it is of the cluster that server/recover names
-    DISK_RECOVERED,  // it is of that cluster's successor
-    DISK_GROWN,      // its members have changed since a recovery
     DISK_MISPLACED,  // it belongs to another node
 
     /* ---- other files ---- */
@@ -61,8 +62,7 @@ enum start_fact {
     FILES_ALARM,     // ... and has found the alarm CORRUPT there
     FILES_CORRUPT,   // ... which names this member
     FILES_FETCHED,   // ... and has begun to fetch a peer's data instead
-    FILES_BAD,       // the backup of server/restore cannot be used
-    FILES_CHANGED,   // ... has changed since the restore
+    FILES_MARK,      // server/data has the file `bootstrap`
 
     /* ---- questions before the node runs ---- */
     URL_ASKED,
@@ -80,31 +80,26 @@ enum start_fact {
     INDEX_GIVEN,   // the previous run has named it (Z6)
     SELF_JOINED,   // the node came through a URL, or through etcdctl member add
     SELF_FOUNDER,  // it is one of the nodes that the settings list
+    SELF_FIRST,    // ... and the one that creates their Config
+    SELF_WAITS,    // it began this run without data, and founds nothing by itself
+    SELF_NO_CLOCK, // its restored cluster needs the time, but the clock is not set
     SELF_LEARNER,
     SELF_FOLLOWS,  // it is content with a leader
 
     /* ---- the peers ---- */
     PEERS_LEADER,     // of this node's cluster
     PEERS_QUORUM,     // that, or enough voters respond to elect one
-    PEERS_ALL,        // every member responds
-    PEERS_STAY,       // one says that the cluster has been serving
-    PEERS_RETURNED,   // none does, and enough voters for a quorum have replied
-    PEERS_EMPTY,      // so many voters are empty that no quorum is possible
     PEERS_EVIDENCE,   // each other voter is empty, is no newer, or is given up by name
     PEERS_NEWER,      // a survivor has a newer log
-    PEERS_SURVIVOR,   // a member has the name that server/recover gives
-    PEERS_SUCCESSOR,  // the recovery of this node's cluster is heard
+    PEERS_SUCCESSOR,  // a recovery or restore of this node's cluster is heard
     PEERS_REPLACED,   // ... at a member's address
     PEERS_SUPERSEDED, // a restored cluster has the names of too many voters (Z14)
-    PEERS_SIBLING,    // another recovery of the lost cluster is heard
-    PEERS_LARGER,     // ... which has several members
     PEERS_OTHER,      // another cluster replies at a member's address
     PEERS_FORK,       // a copy of the only voter replies, and has dropped this node
     PEERS_CALL,       // another cluster has a member of this node's name
     PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
     PEERS_DATA,       // a node with the data of a cluster is heard
-    PEERS_LATER,      // this process has heard of a member that is no founder
-    PEERS_WILLING,    // all other founders wait for a restore, or have restored
+    PEERS_WILLING,    // all other founders are empty, or have restored the same backup
     PEERS_VOID,       // all respond without START, and one has another directory now
 
     /* ---- a takeover, while the node has no leader ---- */
@@ -126,15 +121,11 @@ enum start_fact {
     /* ---- the memory of the process ---- */
     WAS_RUN,       // this is a restart within the process
     WAS_EMPTY,     // it began without data, and was free to found a cluster
-    WAS_OUTLIVED,  // the cluster has had a quorum with this server/recover; also a note
-    WAS_FORCED,    // likewise with force-new-cluster
-    WAS_SUCCEEDED, // its successor was heard
-    WAS_SERVING,   // the cluster has been serving, and has not merely returned
-    WAS_FROZEN,    // so the messages that arrive now may be old
+    WAS_FORCED,    // the cluster has had a quorum with force-new-cluster; also a note
     WAS_MEMBER,    // so a removal is meant for this process
     WAS_DROPPED,   // the node has found that it is no member
     WAS_STAGED,    // it runs on an empty stage until it is admitted (Z14)
-    WAS_FAILURE,   // the directory could not be recovered
+    WAS_FAILURE,   // the order, or force-new-cluster, has failed
 
     START_FACTS,
 };

@@ -314,8 +314,7 @@ bool member_index_choose(const struct member_index_sources *sources,
     memset(out, 0, sizeof *out);
     // etcd has no flag for a member that moves or is recovered. The member table decides (Z15).
     out->joins = sources->settings->is_join ||
-                 (sources->settings->as_etcd.is_on &&
-                  (config->started != 0 || sources->settings->recover[0] != '\0'));
+                 (sources->settings->as_etcd.is_on && config->started != 0);
     if (config->member_count == 0) {
         name_without_config(sources, out);
     } else if (config->generation == 0) {

@@ -4,18 +4,11 @@
  */
 #include "node/start/decision/peer_facts.h"
 
+#include "base/check.h"
 #include "engine/paxos/member.h"
 #include "engine/replica/origin.h"
-#include "engine/wal/fields.h"
 
 enum { SEEN_MS = 1500 }; // nodes send Hello at least once a second (G4)
-
-/* The id of the cluster that server/recover declares lost. */
-static struct paxos_id lost_id(const struct peer_facts *known)
-{
-    return (struct paxos_id){.high = known->recovery.id_high,
-                             .low = known->recovery.id_low};
-}
 
 /* ---- before the node runs ---- */
 
@@ -23,30 +16,19 @@ static struct paxos_id lost_id(const struct peer_facts *known)
 void peer_facts_take_settings(struct peer_facts *known, const struct settings *settings)
 {
     bool *facts = known->start.facts;
-    const char *survivor = known->recovery.node;
     memset(facts, 0, WAS_RUN * sizeof *facts);
     known->settings = settings;
     facts[SET_ETCD] = settings->as_etcd.is_on;
     facts[SET_JOIN] = settings->is_join;
     facts[SET_URL] = settings->join_url[0] != '\0';
-    facts[SET_JOIN_ONLY] = settings->is_join_only;
+    facts[SET_WAITS] = settings->awaits_bootstrap;
     facts[SET_REJOIN] = settings->is_rejoin;
     facts[SET_ADOPT] = settings->is_adopt;
-    facts[SET_RESTORE] = settings->restore[0] != '\0';
-    facts[SET_RECOVER] = recovery_parse(settings->recover, &known->recovery);
-    facts[SET_FORCE] = settings->as_etcd.forces_new_cluster && !facts[SET_RECOVER];
-    facts[SET_SURVIVOR] =
-        strcmp(survivor, settings->nodes[settings->node_index].name) == 0;
-    facts[SET_OUTSIDER] =
-        facts[SET_RECOVER] &&
-        member_index_find_node(settings, member_name_digest(survivor)) == NULL;
-    facts[SET_EVIDENCE] = known->recovery.given_up != NULL;
+    facts[SET_FORCE] = settings->as_etcd.forces_new_cluster;
+    facts[SET_REMOVED] = settings->has_removed_order;
 }
 
-/*
- * Tells the table how far the node's cluster has formed, and whether it is the one that
- * server/recover declares lost, or already its successor.
- */
+/* Tells the table how far the node's cluster has formed. */
 void peer_facts_take_config(struct peer_facts *known,
                             const struct paxos_config *config,
                             struct paxos_id origin)
@@ -56,9 +38,6 @@ void peer_facts_take_config(struct peer_facts *known,
     facts[DISK_CONFIG] = config->member_count > 0;
     facts[DISK_STARTED] = config->started != 0;
     facts[DISK_RESTORED] = origin_is_one(origin);
-    facts[DISK_LOST] = facts[SET_RECOVER] && id_equal(config->cluster_id, lost_id(known));
-    facts[DISK_RECOVERED] = origin_is_successor(config->cluster_id, lost_id(known));
-    facts[DISK_GROWN] = config->generation > RECOVERY_GENERATION;
     facts[SELF_LEARNER] = config->is_joining != 0;
 }
 
@@ -70,6 +49,57 @@ void peer_facts_take_layout(struct peer_facts *known, const struct member_layout
     facts[SELF_JOINED] =
         layout->address_book.infos[layout->address_book.own_index].has_joined;
     facts[SELF_FOUNDER] = !known->settings->is_unlisted && !facts[SELF_JOINED];
+    facts[SELF_FIRST] = facts[SELF_FOUNDER] && layout->address_book.own_index == 0;
+}
+
+/* ---- the order ---- */
+
+bool peer_facts_has_other_order(const struct peer_facts *known,
+                                const struct bootstrap_order *order,
+                                uint64_t now_ms)
+{
+    return now_ms < known->order_until_ms &&
+           memcmp(order, &known->order, offsetof(struct bootstrap_order, is_question)) !=
+               0;
+}
+
+void peer_facts_take_order(struct peer_facts *known,
+                           const struct bootstrap_order *order,
+                           uint64_t now_ms)
+{
+    CHECK(!peer_facts_has_other_order(known, order, now_ms));
+    known->start.facts[WAS_FAILURE] &= now_ms < known->order_until_ms;
+    memcpy(&known->order, order, sizeof *order);
+    known->order_until_ms = now_ms + BOOTSTRAP_ORDER_MS;
+}
+
+void peer_facts_resume_order(struct peer_facts *known, uint64_t now_ms)
+{
+    known->order_until_ms = known->order_until_ms != 0 ? now_ms + BOOTSTRAP_ORDER_MS : 0;
+}
+
+static void read_order(struct peer_facts *known, uint64_t now_ms)
+{
+    bool *facts = known->start.facts;
+    const struct bootstrap_order *order = &known->order;
+    bool is_spent = order->kind != BOOTSTRAP_RECOVER && facts[DISK_STARTED];
+    if (is_spent || now_ms >= known->order_until_ms) {
+        known->order_until_ms = 0;
+    }
+    uint64_t kind = known->order_until_ms != 0 ? order->kind : 0;
+    bool is_survivor =
+        strcmp(order->survivor, member_index_own_name(known->settings)) == 0;
+    facts[ORDER_RESTORE] = kind == BOOTSTRAP_RESTORE;
+    facts[ORDER_FOUNDS] = kind == BOOTSTRAP_FOUND || facts[ORDER_RESTORE] ||
+                          (kind == 0 && facts[FILES_MARK]);
+    facts[ORDER_UPLOADED] = facts[ORDER_RESTORE] && known->uploaded_bytes == order->bytes;
+    facts[ORDER_STAGED] = facts[ORDER_RESTORE] && facts[DISK_ORDERED] &&
+                          strcmp(known->staged.text, order->source) == 0;
+    // The id keeps the order from acting again, on the cluster that it has made.
+    facts[ORDER_RECOVER] =
+        kind == BOOTSTRAP_RECOVER && is_survivor && facts[DISK_STARTED] &&
+        strcmp(field_format_id(known->cluster_id).text, order->cluster) == 0;
+    facts[ORDER_FOLLOW] = kind == BOOTSTRAP_RECOVER && !is_survivor;
 }
 
 /* ---- survivors ---- */
@@ -127,7 +157,6 @@ static void hear_members(struct peer_facts *known,
     uint32_t empty = 0;
     uint32_t proven = 1u << address_book->own_index;
     known->newer = 0;
-    facts[PEERS_SURVIVOR] = false;
     for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
         const char *name = address_book->infos[member].name;
         const struct paxos_id id = statuses[member].cluster_id;
@@ -141,11 +170,10 @@ static void hear_members(struct peer_facts *known,
         empty |=
             (uint32_t)(statuses[member].is_seen && (id_is_none(id) || id_is_awaited(id)))
             << member;
-        proven |= (uint32_t)(other.has_slots || recovery_gives_up(&known->recovery, name))
-                  << member;
+        proven |=
+            (uint32_t)(other.has_slots || bootstrap_lists(known->order.given_up, name))
+            << member;
         known->newer |= (uint32_t)survivor_is_newer(&other, &own) << member;
-        facts[PEERS_SURVIVOR] |=
-            mask_has(view->members, member) && strcmp(name, known->recovery.node) == 0;
     }
     uint32_t quorum = paxos_quorum_promise(mask_count(view->voters));
     known->unproven = view->voters & ~(proven | empty);
@@ -154,23 +182,12 @@ static void hear_members(struct peer_facts *known,
                           paxos_news_of(core).has_leader;
     facts[PEERS_QUORUM] =
         facts[PEERS_LEADER] || mask_count(present & view->voters) >= quorum;
-    facts[PEERS_ALL] = (view->members & ~present) == 0;
-    facts[PEERS_EMPTY] = mask_count(view->voters & ~empty) < quorum;
+    facts[DISK_LOG] = view->length > 0;
     facts[PEERS_EVIDENCE] = known->unproven == 0;
     facts[PEERS_NEWER] = known->newer != 0;
 }
 
 /* ---- other clusters ---- */
-
-/*
- * True if this cluster has served beside that successor. Both may then have writes of their own, so
- * the node does not give way by itself.
- */
-bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor)
-{
-    return known->stayed.text[0] != '\0' &&
-           strstr(known->stayed.text, field_format_id(successor).text) != NULL;
-}
 
 /*
  * True if the real member of this name replies too. The successor is then a recovery drill on a
@@ -189,7 +206,7 @@ is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
 
 /*
  * Finds out how another cluster that is heard relates to this one: as its successor, its
- * predecessor, a second recovery or a copy. The table then stops one side, or warns.
+ * predecessor or a copy. The table then stops one side, or warns.
  */
 static void hear_clusters(struct peer_facts *known,
                           const struct replica *replica,
@@ -205,18 +222,12 @@ static void hear_clusters(struct peer_facts *known,
     facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply &&
                             !is_copy_of_member(replica, news.foreign_name, now_ms);
     for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
-        // Of several successors, one that is not noted yet comes first.
-        if (origin_is_successor(statuses[member].cluster_id, own) &&
-            (!facts[PEERS_REPLACED] || peer_facts_has_stayed(known, known->other))) {
+        if (origin_is_successor(statuses[member].cluster_id, own)) {
             known->other = statuses[member].cluster_id;
             facts[PEERS_SUCCESSOR] = facts[PEERS_REPLACED] = true;
         }
     }
-    facts[DISK_STAYED] = peer_facts_has_stayed(known, known->other);
-    facts[PEERS_SIBLING] =
-        is_other && origin_is_successor(news.foreign_id, lost_id(known));
-    facts[PEERS_LARGER] =
-        facts[PEERS_SIBLING] && news.foreign_members > 1; // so at most one yields
+    facts[PEERS_SUPERSEDED] = rejoin_is_superseded(replica_rejoin(replica), now_ms);
     facts[PEERS_OTHER] = is_other && news.is_reply;
     facts[PEERS_FORK] =
         !is_other && news.is_reply && news.foreign_has_leader && !news.is_called;
@@ -229,60 +240,22 @@ static void hear_clusters(struct peer_facts *known,
     facts[PEERS_OLD_LEADER] = is_old && now_ms < known->old_leader_until_ms;
 }
 
-/*
- * Tells a cluster that has been serving from one that has only just returned after an outage. Only
- * the latter may give way to its successor, because it has taken no new writes.
- */
-static void hear_returning(bool *facts, const struct replica *replica, uint64_t now_ms)
-{
-    const struct rejoin *rejoin = replica_rejoin(replica);
-    uint32_t voters = replica_view(replica)->voters;
-    uint32_t replied = 1u << replica_address_book(replica)->own_index;
-    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
-        replied |= (uint32_t)(now_ms < rejoin->replied_until_ms[member]) << member;
-    }
-    facts[PEERS_STAY] = (replied & rejoin->staying) != 0;
-    facts[PEERS_RETURNED] =
-        !facts[PEERS_STAY] &&
-        mask_count(replied & voters) >= paxos_quorum_promise(mask_count(voters));
-    facts[PEERS_SUPERSEDED] = rejoin_is_superseded(rejoin, now_ms);
-}
-
 /* ---- founders ---- */
 
 /*
- * Remembers members that joined after the founding. They prevent a restore even once they fall
- * silent, because they may have newer data than the backup.
- */
-static void note_later_members(struct peer_facts *known, const struct replica *replica)
-{
-    const struct paxos_config *heard = paxos_latest_of(replica_core(replica));
-    uint32_t members = 0;
-    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
-        if (mask_has(paxos_config_members(heard), member) && heard->generation > 0 &&
-            member_index_find_node(known->settings, heard->name[member]) == NULL) {
-            members |= 1u << member;
-        }
-    }
-    if (members != 0) {
-        known->later.text[0] = '\0';
-        member_index_add_names(replica_address_book(replica), members, &known->later);
-    }
-    known->start.facts[PEERS_LATER] = known->later.text[0] != '\0';
-}
-
-/*
- * Before the cluster has started: finds out whether all founders agree to restore, whether a node
- * has data that a backup must not replace, and whether the Config names a directory that is gone.
+ * Before the cluster has started: finds out whether all founders can take an order, whether a node
+ * has data that a new cluster must not replace, and whether the Config names a directory that is gone.
  */
 static void hear_founders(struct peer_facts *known,
                           const struct replica *replica,
                           const struct paxos_peer_status *statuses,
-                          uint32_t others)
+                          uint32_t others,
+                          uint64_t now_ms)
 {
     bool *facts = known->start.facts;
     const struct paxos_core *core = replica_core(replica);
     const struct paxos_config *config = paxos_config_of(core);
+    const struct paxos_id origin = replica_settings_of(replica)->core.origin;
     uint32_t unseen = others;
     bool has_replaced = false;
     known->unwilling = others;
@@ -293,7 +266,12 @@ static void hear_founders(struct peer_facts *known,
             continue;
         }
         unseen &= ~(1u << member);
-        known->unwilling &= ~((uint32_t)origin_is_one(id) << member);
+        // An empty learner hears a cluster, or has heard one.
+        bool is_learner = now_ms <= statuses[member].learner_ms + SEEN_MS &&
+                          statuses[member].learner_ms != 0;
+        bool is_willing = (id_is_none(origin) && id_is_awaited(id)) ||
+                          (id_equal(id, origin) && !is_learner);
+        known->unwilling &= ~((uint32_t)is_willing << member);
         has_replaced |=
             !id_equal(statuses[member].incarnation, config->incarnation[member]);
         facts[PEERS_DATA] |=
@@ -301,13 +279,11 @@ static void hear_founders(struct peer_facts *known,
     }
     facts[PEERS_WILLING] = known->unwilling == 0;
     facts[PEERS_VOID] = unseen == 0 && has_replaced;
-    note_later_members(known, replica);
 }
 
 /*
  * Refreshes the facts from the peers that were heard recently, and asks the table. It tells the
- * replica whose data to fetch in a takeover, and whether to report that the cluster has been
- * serving.
+ * replica whose data to fetch in a takeover.
  */
 struct start_plan peer_facts_step(struct peer_facts *known,
                                   struct replica *replica,
@@ -324,20 +300,18 @@ struct start_plan peer_facts_step(struct peer_facts *known,
     }
     peer_facts_take_config(known, paxos_config_of(core),
                            replica_settings_of(replica)->core.origin);
+    read_order(known, now_ms);
     hear_members(known, replica, statuses);
     hear_clusters(known, replica, statuses, now_ms);
     if (!facts[DISK_STARTED]) {
         hear_founders(known, replica, statuses,
-                      layout->members & ~(1u << layout->address_book.own_index));
+                      layout->members & ~(1u << layout->address_book.own_index), now_ms);
     }
-    hear_returning(facts, replica, now_ms);
     takeover_facts_hear(&known->takeover, replica, now_ms, facts);
     known->newer = facts[RANKS_NEWER] ? 1u << known->takeover.best : known->newer;
     const struct start_plan plan = start_step(&known->start, START_RUNNING, now_ms);
     const struct wire_rank *best =
         &replica_takeover_order(replica)->heard[known->takeover.best];
     replica_fetch_rank(replica, plan.action == DO_FETCH ? best : NULL);
-    bool stays = facts[WAS_SERVING] || (facts[PEERS_REPLACED] && facts[DISK_STAYED]);
-    replica_stay_until(replica, stays ? now_ms + START_LISTEN_MS : 0);
     return plan;
 }

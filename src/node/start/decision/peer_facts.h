@@ -1,25 +1,27 @@
 /*
- * peer_facts.h - the facts of a start that follow from the settings, the log and the peers.
+ * peer_facts.h - the facts of a start that follow from the settings, the log, the peers and an
+ * order of `consens bootstrap`.
  *
  * Thread: that of the replica. No I/O.
  */
 #ifndef CONSENS_NODE_START_DECISION_PEER_FACTS_H
 #define CONSENS_NODE_START_DECISION_PEER_FACTS_H
 
-#include "config/recovery.h"
 #include "engine/replica/inspect.h"
+#include "engine/wal/fields.h"
 #include "node/start/decision/member_index.h"
 #include "node/start/decision/table.h"
 #include "node/start/decision/takeover_facts.h"
-
-enum { RECOVERY_GENERATION = 1 }; // of the first Config of a recovered cluster
+#include "protocol/wire/bootstrap.h"
 
 struct peer_facts { // begins as zero, and lasts as long as the process
     struct start start;
     const struct settings *settings;
-    struct recovery_value recovery;
     struct paxos_id cluster_id;
-    struct error stayed; // the successors in the directory's note; the caller sets it
+    struct bootstrap_order order;
+    uint64_t order_until_ms; // 0: there is none
+    uint64_t uploaded_bytes; // of its backup; the caller sets these two
+    struct id_text staged;   // the backup that the directory holds
     uint64_t old_leader_until_ms;
     struct takeover_facts takeover;
     // For messages:
@@ -27,7 +29,6 @@ struct peer_facts { // begins as zero, and lasts as long as the process
     uint32_t newer;        // masks of members
     uint32_t unproven;
     uint32_t unwilling;
-    struct error later; // the names of members that are no founders
 };
 
 /* Before each run. `settings` must outlive it. */
@@ -43,7 +44,16 @@ struct start_plan peer_facts_step(struct peer_facts *known,
                                   const struct member_layout *layout,
                                   uint64_t now_ms);
 
-bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor);
+/* True while an order lasts that differs from this one. */
+bool peer_facts_has_other_order(const struct peer_facts *known,
+                                const struct bootstrap_order *order,
+                                uint64_t now_ms);
+/* Begins or prolongs an order. No other one may last. */
+void peer_facts_take_order(struct peer_facts *known,
+                           const struct bootstrap_order *order,
+                           uint64_t now_ms);
+/* When a run begins to serve: a replacement of the files may have taken longer than an order lasts. */
+void peer_facts_resume_order(struct peer_facts *known, uint64_t now_ms);
 
 struct survivor_log {
     struct paxos_ballot accepted; // round 0: unknown

@@ -110,7 +110,7 @@ static const struct {
     "Deleting its volume also ends the halt, but loses all data that no other node "
     "holds"},
 [WHY_SMALLER_RECOVERY] = {ENGINE_EXIT_DAMAGED,
-    "server/recover has taken effect twice. The other recovered cluster has more "
+    "this node's cluster was recovered twice. The other recovered cluster has more "
     "members, so this node serves no more. Each side may hold writes that the other "
     "lacks; consens recover FILE saves them. To join that cluster, start this node "
     "with an empty directory. To keep this one instead, stop the other's nodes and "
@@ -137,17 +137,14 @@ static const struct {
     "initial-cluster names no other member. To found a cluster, set the state to new. "
     "To join one, {join}"},
 [WHY_REPLACED] = {ENGINE_EXIT_DAMAGED,
-    "this node's cluster was recovered, and the new cluster {other} has replied at a "
-    "member's address. This node does not serve beside it. Each side may hold writes "
-    "that the other lacks; consens recover FILE saves them. If the recovery was a "
+    "this node's cluster was recovered or restored, and the new cluster {other} has "
+    "replied at a member's address. This node does not serve beside it. Each side may "
+    "hold writes that the other lacks; consens recover FILE saves them. If that was a "
     "mistake, stop the new cluster's nodes and move their directories aside, delete "
     "{directory}/replaced on each old node that has it, and restart those. Otherwise "
     "move {directory} aside, and {join}"},
-[WHY_BESIDE_SUCCESSOR] = {.text =
-    "two clusters serve: this one, and its recovery {other} at a member's address. "
-    GIVE_UP},
 [WHY_BESIDE_PREDECESSOR] = {.text =
-    "two clusters serve: this one, and the cluster {other} that it was recovered from. "
+    "two clusters serve: this one, and the cluster {other} that it has replaced. "
     GIVE_UP},
 [WHY_BESIDE_OTHER] = {.text =
     "another cluster ({other}) responds at a member's address. " UNRELATED},
@@ -160,67 +157,54 @@ static const struct {
     "{directory} aside, and {join}"},
 [WHY_EMPTY_ADOPTS] = {.text =
     "the data directory {directory} is empty, so there is nothing to adopt, and no "
-    "cluster forms. Put the copy there and restart the node. To begin empty, restart it "
-    "without --adopt"},
-[WHY_EMPTY_JOINS_ONLY] = {.text =
-    "the data directory {directory} is empty, and server/join is only, so this node "
-    "waits for a member. If no member has data left, set server/restore. To begin "
-    "empty, set server/join = 1 and restart the node"},
+    "cluster forms. Put the copy there and restart the node. If there is no copy, restart "
+    "it without --adopt"},
 [WHY_EMPTY_BESIDE_KEPT] = {.text =
     "this node waits to join a cluster, and founds none, because {directory}/{kept} "
     "holds its earlier data. consens recover FILE saves that. To begin empty, move it "
     "elsewhere and restart the node"},
-[WHY_RECOVER_NEEDS_JOIN] = {.text =
-    "server/recover = {recover} has taken effect on another node. Restart this one with "
-    "server/join = 1, so that it keeps its data aside and joins the new cluster"},
-[WHY_RECOVER_JOINS] = {.text =
-    "server/recover = {recover} has taken effect on another node. This one joins the "
-    "new cluster soon"},
-[WHY_RECOVER_BESIDE_QUORUM] = {.text =
-    "server/recover = {recover} has begun a new cluster, although the old one has a "
-    "quorum, or has had one since. " GIVE_UP},
-[WHY_RECOVER_NO_MEMBER] = {.text =
-    "server/recover = {recover} has no effect: no member is named {survivor}. Correct "
-    "or remove the setting"},
+[WHY_EMPTY_WAITS] = {.text =
+    "{node} has no data in {directory}, and waits for a cluster. If it had data, check "
+    "that its volume is mounted and that the path is right. If other members have the "
+    "data, it joins them by itself. Only if none has: run consens bootstrap once to found "
+    "an empty cluster, or consens bootstrap --from BACKUP to restore one"},
+[WHY_NO_CLOCK] = {ENGINE_EXIT_PORT_BUSY,
+    START_NO_CLOCK ", and start the node again"},
+[WHY_REMOVED_SETTING] = {ENGINE_EXIT_SETTINGS,
+    "server/restore and server/recover (CONSENS_RESTORE, CONSENS_RECOVER) no longer act. "
+    "Remove them. To restore or recover, start the nodes without them, and run consens "
+    "bootstrap --from BACKUP or --from-node NAME"},
+[WHY_ORDER_BESIDE_RESTORE] = {.text =
+    "{node} holds the data of consens snapshot restore, and forms its cluster by itself "
+    "once all founders have restored that backup"},
+[WHY_ORDER_NO_FOUNDER] = {ENGINE_EXIT_REFUSED,
+    "{node} was started to join a cluster, so it cannot found one. List it among the "
+    "founders, and start it without the URL of --join, on an empty directory"},
+[WHY_ORDER_HEARS_DATA] = {.text =
+    "{node} hears a node that has the data of a cluster, which may be newer than any "
+    "backup. If that cluster has lost its majority, recover it with consens bootstrap "
+    "--from-node NAME. To give it up instead, stop its nodes"},
+[WHY_ORDER_WAITS] = {.text =
+    "{node} waits for {unwilling}: each founder must run, be empty, and be reachable at "
+    "its peer port"},
+[WHY_RESTORE_FAILED] = {ENGINE_EXIT_REFUSED,
+    "{node} cannot restore the backup: {failure}"},
+[WHY_RECOVER_NO_DATA] = {ENGINE_EXIT_REFUSED,
+    "{node} has not received its cluster's data. Name a node that has it"},
 [WHY_RECOVER_HAS_QUORUM] = {.text =
-    "server/recover = {recover} has no effect, because the cluster has a quorum. Remove "
-    "the setting"},
-[WHY_RECOVER_FAILED] = {.text =
-    "server/recover = {recover} has failed on this node: {failure}"},
-[WHY_RECOVER_WAITS] = {.text =
-    "server/recover = {recover} waits for {survivor} to recover the cluster. This node "
-    "then joins it"},
-[WHY_RECOVER_OUTLIVED] = {.text =
-    "server/recover = {recover} has no effect, because the cluster has had a quorum "
-    "since it was set. To recover, start this node once without the setting, and then "
-    "with it"},
+    "the cluster of {node} has a quorum, so it needs no recovery"},
+[WHY_RECOVER_TWICE] = {ENGINE_EXIT_REFUSED,
+    "the cluster of {node} was already recovered or restored, as {other}. Name the node "
+    "from which that began, and {node} joins it"},
+[WHY_RECOVER_FAILED] = {ENGINE_EXIT_REFUSED,
+    "{node} cannot be recovered: {failure}"},
 [WHY_RECOVER_NEWER] = {.text =
-    "server/recover = {recover} waits, because the log of {newer} is newer than this "
-    "node's, and may hold acknowledged writes. Name that node in the setting. To give "
-    "those writes up, stop it, and add its name after a final colon"},
+    "the log of {newer} is newer than that of {node}, and may hold acknowledged writes. "
+    "Recover from there instead. To give those writes up, stop that node, and name it in "
+    "--give-up"},
 [WHY_RECOVER_NO_EVIDENCE] = {.text =
-    "server/recover = {recover} waits for {unproven}, which may have newer data. Start "
-    "each, with its own directory or an empty one. To give up the data of a node, "
-    "append its name to the value; separate names by commas"},
-[WHY_RECOVER_SOON] = {.text =
-    "server/recover = {recover} takes effect within 15 s, unless a quorum responds"},
-[WHY_RECOVER_TWICE] = {.text =
-    "server/recover = {recover} has taken effect twice: a second recovered cluster "
-    "runs. " GIVE_UP},
-[WHY_RECOVER_DONE] = {.text =
-    "server/recover = {recover} has taken effect: this is the recovered cluster. Remove "
-    "the setting (CONSENS_RECOVER)"},
-[WHY_RECOVER_OTHER_ID] = {.text =
-    "server/recover = {recover} has no effect: the id of this node's cluster is "
-    "{cluster}. Correct or remove the setting"},
-[WHY_RECOVER_NO_DATA] = {.text =
-    "server/recover = {recover} has no effect: this node has no data to recover. It "
-    "joins the cluster if there is one, and founds none. Give it its volume, name a "
-    "node that has data, or remove the setting"},
-[WHY_RECOVER_OUTSIDER] = {.text =
-    "server/recover = {recover} names {survivor}, which is no founder and has not "
-    "called. No empty cluster forms meanwhile. Start that node, add it to the list of "
-    "nodes, or correct or remove the setting"},
+    "{node} waits for {unproven}, which may have newer data. Start each, with its own "
+    "directory or an empty one. To give up the data of a node, name it in --give-up"},
 [WHY_FORCE_DIALED] = {.text =
     "force-new-cluster waits, because another member is running. This node knows of "
     "no newer log, but has not seen the log of {unranked}, which may hold "
@@ -240,27 +224,6 @@ static const struct {
     "force-new-cluster waits, because the log of {newer} is newer than this node's, and "
     "may hold acknowledged writes. Stop this node, and use the flag there. To give those "
     "writes up, stop that member"},
-[WHY_RESTORE_DONE] = {.text =
-    "server/restore restored this cluster {restored}. Remove the setting "
-    "(CONSENS_RESTORE): after the loss of all volumes it would bring that backup back"},
-[WHY_RESTORE_UNUSED] = {.text =
-    "server/restore names the backup {backup}, which this node has not used. Remove the "
-    "setting (CONSENS_RESTORE): after the loss of all volumes it would bring that "
-    "backup back"},
-[WHY_RESTORE_LATER] = {.text =
-    "server/restore has no effect: a cluster exists with the later members {later}, "
-    "whose data may be newer than the backup. This node waits to join it. If its "
-    "majority is lost, replace this setting by the server/recover that their status "
-    "gives. To restore the backup instead, stop them and restart all founders"},
-[WHY_RESTORE_HEARS_DATA] = {.text =
-    "server/restore has no effect: another node has the data of a cluster. This node "
-    "waits to join it"},
-[WHY_RESTORE_WAITS] = {.text =
-    "server/restore takes effect only if all founders are running, are empty and have "
-    "the setting. This node waits for {unwilling}"},
-[WHY_RESTORE_BAD_FILE] = {.text =
-    "server/restore cannot be used, so no cluster forms: {failure}. Correct the file or "
-    "the setting; the node then goes on by itself"},
 };
 // clang-format on
 

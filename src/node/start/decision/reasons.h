@@ -23,7 +23,7 @@ enum engine_exit { // exit codes of the process, as in sysexits.h
 
 enum start_warning { // the status shows one reason of each
     WARNING_OF_CLUSTERS,
-    WARNING_OF_RESTORE,
+    WARNING_OF_BOOTSTRAP,
     WARNING_OF_RECOVER,
     WARNING_OF_TAKEOVER, // the errors of requests show this one
     START_WARNINGS,
@@ -32,6 +32,10 @@ enum start_warning { // the status shows one reason of each
 // Begins each remedy that needs etcd, which no longer starts where a takeover has finished (C13).
 #define START_ETCD_AGAIN                                                                 \
     ". Unless member/snap is a plain file on some member, start etcd again on "
+
+#define START_NO_CLOCK                                                                   \
+    "this machine's clock shows a time before this release was made. The new revisions " \
+    "follow from the clock, so fencing tokens could repeat. Set the clock"
 
 enum start_reason {
     WHY_NONE,
@@ -63,41 +67,31 @@ enum start_reason {
     WHY_REJOIN_ALONE,
     WHY_EXISTING_ALONE,
     WHY_REPLACED,
-    WHY_BESIDE_SUCCESSOR,
     WHY_BESIDE_PREDECESSOR,
     WHY_BESIDE_OTHER,
     WHY_CALLED,
     WHY_DROPPED_BY_COPY,
     WHY_EMPTY_ADOPTS,
-    WHY_EMPTY_JOINS_ONLY,
     WHY_EMPTY_BESIDE_KEPT,
-    WHY_RECOVER_NEEDS_JOIN,
-    WHY_RECOVER_JOINS,
-    WHY_RECOVER_BESIDE_QUORUM,
-    WHY_RECOVER_NO_MEMBER,
+    WHY_EMPTY_WAITS,
+    WHY_NO_CLOCK,
+    WHY_REMOVED_SETTING,
+    WHY_ORDER_BESIDE_RESTORE,
+    WHY_ORDER_NO_FOUNDER,
+    WHY_ORDER_HEARS_DATA,
+    WHY_ORDER_WAITS,
+    WHY_RESTORE_FAILED,
+    WHY_RECOVER_NO_DATA,
     WHY_RECOVER_HAS_QUORUM,
+    WHY_RECOVER_TWICE,
     WHY_RECOVER_FAILED,
-    WHY_RECOVER_WAITS,
-    WHY_RECOVER_OUTLIVED,
     WHY_RECOVER_NEWER,
     WHY_RECOVER_NO_EVIDENCE,
-    WHY_RECOVER_SOON,
-    WHY_RECOVER_TWICE,
-    WHY_RECOVER_DONE,
-    WHY_RECOVER_OTHER_ID,
-    WHY_RECOVER_NO_DATA,
-    WHY_RECOVER_OUTSIDER,
     WHY_FORCE_DIALED,
     WHY_FORCE_EMPTY,
     WHY_FORCE_SPENT,
     WHY_FORCE_FAILED,
     WHY_FORCE_NEWER,
-    WHY_RESTORE_DONE,
-    WHY_RESTORE_UNUSED,
-    WHY_RESTORE_LATER,
-    WHY_RESTORE_HEARS_DATA,
-    WHY_RESTORE_WAITS,
-    WHY_RESTORE_BAD_FILE,
     START_REASONS,
 };
 
@@ -108,7 +102,10 @@ struct start_word {   // stands for {name} in a text
 
 /* Fills in the words. An unknown one stays as it is. */
 void start_format(const char *text, const struct start_word *words, struct error *out);
-/* The same for the text of a reason. Returns the exit code of a refusal. */
+/*
+ * The same for the text of a reason. Returns the exit code of a refusal. For a warning about an
+ * order, any code but 0 means that the order has failed for good.
+ */
 enum engine_exit start_explain(enum start_reason reason,
                                const struct start_word *words,
                                struct error *out);

@@ -10,8 +10,8 @@
  *   gives the warning of its kind.
  *
  * A Config lists the directories of a cluster. It gets the mark START once all founders have it,
- * and only then may they vote. A successor is the cluster that a recovery has made of this one.
- * Ids such as C12 name the rules in rules.md.
+ * and only then may they vote. A successor is the cluster that a recovery or a restore has made of
+ * this one. Ids such as C12 name the rules in rules.md.
  */
 #include "node/start/decision/table.h"
 
@@ -19,12 +19,7 @@
 
 #include <string.h>
 
-enum {
-    FACTS_MAX = 6,
-    LISTEN = START_LISTEN_MS,
-    SILENCE = START_SILENCE_MS,
-    MOMENT = 500
-};
+enum { FACTS_MAX = 6, LISTEN = START_LISTEN_MS };
 
 struct row {
     int16_t when[FACTS_MAX];
@@ -40,7 +35,6 @@ struct row {
 #define ELSE        IF(NO_FACT)
 #define REFUSE(why) DO_REFUSE, WHY_##why
 #define WARN(why)   DO_NOTHING, WHY_##why
-#define NOT_SERVING -WAS_SERVING, -WAS_OUTLIVED
 #define TAKING_OVER FILES_PENDING, -DISK_STARTED
 #define MAY_REJOIN  SET_REJOIN, -WAS_MEMBER, -WAS_STAGED
 
@@ -85,16 +79,14 @@ static const struct row TABLE[] = {
     {IF(DISK_REMOVED), REFUSE(REMOVED)},
     {IF(DISK_HALTED), REFUSE(HALTED)},
     {IF(DISK_TWICE), REFUSE(SMALLER_RECOVERY)},
-    // A replaced member runs only if a setting can lead it into the successor (Z16).
-    {IF(DISK_REPLACED, -SET_REJOIN, -SET_RECOVER), REFUSE(REPLACED)},
-    {IF(DISK_REPLACED, SET_SURVIVOR), REFUSE(REPLACED)},
+    // A replaced member runs only if server/rejoin can lead it into the successor (Z16).
+    {IF(DISK_REPLACED, -SET_REJOIN), REFUSE(REPLACED)},
     {IF(DISK_REPLACED, SET_FORCE), REFUSE(REPLACED)},
     // etcd may have run since the last process, but not during this one, which holds its lock.
     {IF(WAS_RUN)},
     {IF(FILES_PENDING), DO_IMPORT},
-    // The settings or the backup may have changed since the last process.
-    {IF(DISK_UNUSED, DISK_RESTORED, DISK_BY_SETTING), DO_DISCARD},
-    {IF(DISK_UNUSED, -DISK_RESTORED, DISK_CONFIG, SET_RESTORE), DO_DISCARD},
+    // The order for a restore has ended with the last process.
+    {IF(DISK_ORDERED, DISK_UNUSED, -DISK_CONFIG), DO_DISCARD},
 
 {.phase = START_READ}, // Is the state of etcd's files imported? (C12, C13)
     // etcd may blame the wrong member or none, so its alarm stops each founder that knows it.
@@ -115,8 +107,6 @@ static const struct row TABLE[] = {
     {IF(-URL_ASKED, -WAS_RUN), DO_ASK_URL, .sets = URL_ASKED},
     // Another cluster there is a mistake, unless a later question or server/rejoin deals with it.
     {IF(URL_OTHER, URL_WIPED)}, // it halts once it is called (Z8)
-    {IF(URL_OTHER, URL_SUCCESSOR, DISK_LOST)},
-    {IF(URL_OTHER, URL_SUCCESSOR, DISK_STAYED)},
     {IF(URL_OTHER, URL_RESTORED, MAY_REJOIN), .sets = WAS_DROPPED},
     {IF(URL_OTHER, URL_SUCCESSOR, DISK_STARTED), DO_YIELD, WHY_REPLACED},
     {IF(URL_OTHER), REFUSE(OTHER_CLUSTER)},
@@ -124,90 +114,71 @@ static const struct row TABLE[] = {
     {IF(URL_STRANGE, URL_ABSENT, MAY_REJOIN), .sets = WAS_DROPPED},
     {IF(URL_STRANGE), REFUSE(OUT_OF_TOUCH)},
 
-{.phase = START_PLACED}, // May it found an empty cluster? (Z8, Z17)
+{.phase = START_PLACED}, // Does it found a cluster by itself? (C11, Z8, Z17)
     // It must not vote with another node's promises, and cannot rejoin without a member to ask.
     {IF(DISK_MISPLACED), REFUSE(MISPLACED)},
     {IF(SELF_ALONE, WAS_STAGED), REFUSE(REJOIN_ALONE)},
     // A directory with data needs no empty cluster.
     {IF(DISK_CONFIG)},
-    {IF(DISK_RESTORED)},
+    {IF(DISK_ORDERED), DO_WAIT, .sets = SELF_WAITS},
+    // `consens snapshot restore` and a takeover are orders of their own.
+    {IF(DISK_RESTORED, SELF_NO_CLOCK), REFUSE(NO_CLOCK)},
+    {IF(DISK_RESTORED), DO_FOUND},
     // The operator expects data, and waiting would bring none.
+    {IF(SET_REMOVED), REFUSE(REMOVED_SETTING)},
     {IF(SELF_ALONE, SET_ETCD, SET_JOIN), REFUSE(EXISTING_ALONE)},
     {IF(FILES_IN_ETCD, -SELF_JOINED), REFUSE(IN_ETCD)},
-    // The operator expects data that may still arrive, so the node waits.
-    {IF(SET_RESTORE)},
-    {IF(SET_RECOVER)},
-    {IF(SET_ADOPT)},
-    {IF(SET_JOIN_ONLY)},
-    {IF(DISK_KEPT)},
+    // An empty directory may stand for a lost volume, so only a trial on loopback begins unasked.
+    {IF(SET_WAITS), DO_WAIT, .sets = SELF_WAITS},
+    {IF(SET_ADOPT), DO_WAIT, .sets = SELF_WAITS},
+    {IF(DISK_KEPT), DO_WAIT, .sets = SELF_WAITS},
     // A single node may be a wiped member, whose peers still dial it.
     {IF(SELF_ALONE, -WAS_RUN, -PORT_ASKED), DO_ASK_PORT, .sets = PORT_ASKED},
     {IF(-PORT_DIALED), DO_FOUND, .sets = WAS_EMPTY},
 
-{.phase = START_RUNNING}, // Has the cluster been serving? (Z16)
-    // After a freeze, the sockets hold old messages, which prove nothing.
-    {IF(WAS_FROZEN), .wait = LISTEN, .sets = -WAS_FROZEN},
-    // A leader counts at once if no member can have been recovered, or the cluster served before.
-    {IF(PEERS_LEADER, PEERS_ALL), .sets = WAS_SERVING},
-    {IF(PEERS_LEADER, PEERS_STAY), .sets = WAS_SERVING},
-    {IF(PEERS_LEADER, WAS_OUTLIVED), .sets = WAS_SERVING},
-    // Otherwise only time tells a serving cluster from one that has just returned.
-    {IF(PEERS_LEADER), .wait = SILENCE, .sets = WAS_SERVING},
-    {ELSE, .wait = SILENCE, .sets = -WAS_SERVING},
+{.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order found a cluster? (C11)
+    {IF(DISK_STARTED)},
+    {IF(DISK_RESTORED, -DISK_ORDERED, ORDER_FOUNDS), WARN(ORDER_BESIDE_RESTORE)},
+    {IF(DISK_RESTORED, -DISK_ORDERED)},
+    // A Config that names a lost directory never starts. START would have come by then (C8).
+    {IF(DISK_CONFIG, PEERS_VOID), DO_DISCARD, .wait = LISTEN},
+    {IF(DISK_CONFIG)},
+    // Without a Config, a restored directory is only a copy of the backup, and ends with its order.
+    {IF(DISK_RESTORED, -ORDER_STAGED), DO_DISCARD},
+    // Unless it is joining a cluster, the operator learns what the node waits for.
+    {IF(-ORDER_FOUNDS, SELF_LEARNER)},
+    {IF(-ORDER_FOUNDS, SET_ADOPT), WARN(EMPTY_ADOPTS)},
+    {IF(-ORDER_FOUNDS, DISK_KEPT), WARN(EMPTY_BESIDE_KEPT)},
+    {IF(-ORDER_FOUNDS, SELF_WAITS), WARN(EMPTY_WAITS)},
+    {IF(-ORDER_FOUNDS)},
+    // No order founds a cluster beside one that calls its members.
+    {IF(-SELF_FOUNDER), WARN(ORDER_NO_FOUNDER)},
+    {IF(PEERS_DATA), WARN(ORDER_HEARS_DATA)},
+    // The restart makes it forget a cluster that is gone.
+    {IF(SELF_LEARNER), DO_RESTART, WHY_ORDER_HEARS_DATA, LISTEN},
+    {IF(WAS_FAILURE), WARN(RESTORE_FAILED)},
+    {IF(ORDER_RESTORE, -ORDER_STAGED, ORDER_UPLOADED), DO_RESTORE},
+    {IF(ORDER_RESTORE, -ORDER_STAGED)},
+    // Only one node creates the Config, so two orders cannot found two clusters (C8).
+    {IF(-SELF_FIRST)},
+    {IF(-PEERS_WILLING), WARN(ORDER_WAITS)},
+    {ELSE, DO_FOUND},
 
-{.phase = START_RUNNING}, // Has the cluster of server/recover got a successor? (Z13)
-    // The process remembers it, so that the successor's silence causes no second recovery.
-    {IF(DISK_LOST, PEERS_SUCCESSOR), .sets = WAS_SUCCEEDED},
-
-{.phase = START_RUNNING}, // Was the setting left in place? The survivor knows at once.
-    {IF(-DISK_LOST)},
-    {IF(WAS_OUTLIVED)},
-    // Members that merely return still need the setting to join the successor.
-    {IF(WAS_SUCCEEDED, -WAS_SERVING, -DISK_STAYED)},
-    // A quorum spends the setting, because the named node may be stale at the next outage.
-    {IF(SET_SURVIVOR, PEERS_QUORUM), DO_NOTE_OUTLIVED, .sets = WAS_OUTLIVED},
-    {IF(PEERS_LEADER), DO_NOTE_OUTLIVED, .wait = SILENCE, .sets = WAS_OUTLIVED},
-
-{.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does server/recover act? (Z13)
-    {IF(-DISK_LOST)},
-    // The node follows a successor only if it has not served beside it, and may join.
-    {IF(WAS_SUCCEEDED, DISK_STAYED), WARN(RECOVER_BESIDE_QUORUM)},
-    {IF(WAS_SUCCEEDED, -SET_JOIN, -SET_ETCD), WARN(RECOVER_NEEDS_JOIN)},
-    // A cluster that has only returned leaves before it can take writes.
-    {IF(WAS_SUCCEEDED, NOT_SERVING, PEERS_RETURNED), DO_SET_ASIDE, WHY_RECOVER_JOINS},
-    {IF(WAS_SUCCEEDED, NOT_SERVING, -PEERS_QUORUM), DO_SET_ASIDE, WHY_RECOVER_JOINS,
-     2 * MOMENT},
-    // A cluster that serves may have acknowledged writes that its successor lacks.
-    {IF(WAS_SUCCEEDED, PEERS_QUORUM), WARN(RECOVER_BESIDE_QUORUM)},
-    {IF(WAS_SUCCEEDED), DO_SET_ASIDE, WHY_RECOVER_JOINS, SILENCE},
-    // Only the named node recovers, and only if the cluster has had no quorum with the setting.
-    {IF(-PEERS_SURVIVOR, -SET_SURVIVOR), WARN(RECOVER_NO_MEMBER)},
+{.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order recover from this node? (Z13)
+    {IF(-ORDER_RECOVER)},
+    {IF(-DISK_LOG), WARN(RECOVER_NO_DATA)},
+    // Beside a quorum or a successor, a recovery would make a second cluster.
     {IF(PEERS_QUORUM), WARN(RECOVER_HAS_QUORUM)},
+    {IF(PEERS_SUCCESSOR), WARN(RECOVER_TWICE)},
+    {IF(DISK_REPLACED), WARN(RECOVER_TWICE)},
     {IF(WAS_FAILURE), WARN(RECOVER_FAILED)},
-    {IF(-SET_SURVIVOR), WARN(RECOVER_WAITS)},
-    {IF(WAS_OUTLIVED), WARN(RECOVER_OUTLIVED)},
-    // Another voter may have acknowledged writes that this one lacks.
+    // Another voter may have acknowledged writes that this one lacks. Silence proves nothing.
     {IF(PEERS_NEWER), WARN(RECOVER_NEWER)},
-    {IF(TAKEOVER_IMPORTED, TAKEOVER_WAITING), WARN(TAKEOVER_LEFT)},
-    {IF(TAKEOVER_SPLIT), WARN(TAKEOVER_SPLIT)},
-    {IF(SET_EVIDENCE, -PEERS_EVIDENCE), WARN(RECOVER_NO_EVIDENCE)},
-    // Evidence needs a short wait. Mere silence needs a long one, as voters may be starting.
-    {IF(SET_EVIDENCE), DO_RECOVER, WHY_RECOVER_SOON, LISTEN},
-    {IF(PEERS_EMPTY), DO_RECOVER, WHY_RECOVER_SOON, LISTEN},
-    {ELSE, DO_RECOVER, WHY_RECOVER_SOON, SILENCE},
+    {IF(-PEERS_EVIDENCE), WARN(RECOVER_NO_EVIDENCE)},
+    {ELSE, DO_RECOVER, .wait = LISTEN},
 
-{.phase = START_RUNNING, WARNING_OF_RECOVER}, // And outside the cluster that it names?
-    {IF(-SET_RECOVER)},
-    {IF(DISK_LOST)},
-    // Of two recoveries, the one that nobody has joined gives way.
-    {IF(DISK_RECOVERED, PEERS_LARGER, -DISK_GROWN), DO_YIELD, WHY_SMALLER_RECOVERY},
-    {IF(DISK_RECOVERED, PEERS_SIBLING), WARN(RECOVER_TWICE)},
-    // The setting has nothing to do here, and the operator learns why.
-    {IF(DISK_RECOVERED), WARN(RECOVER_DONE)},
-    {IF(DISK_CONFIG), WARN(RECOVER_OTHER_ID)},
-    {IF(SET_SURVIVOR), WARN(RECOVER_NO_DATA)},
-    {IF(SET_OUTSIDER, -PEERS_SURVIVOR), WARN(RECOVER_OUTSIDER)},
-    {ELSE, WARN(RECOVER_WAITS)},
+{.phase = START_RUNNING, WARNING_OF_RECOVER}, // Is a setting left that no longer acts?
+    {IF(SET_REMOVED), WARN(REMOVED_SETTING)},
 
 {.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does force-new-cluster act? (Z18)
     {IF(-SET_FORCE)},
@@ -240,49 +211,16 @@ static const struct row TABLE[] = {
     {IF(-DISK_STARTED)},
     // A replaced member exchanges no votes, but an only voter needs none to lead.
     {IF(DISK_REPLACED, SELF_FOLLOWS), REFUSE(REPLACED)},
-    {IF(DISK_REPLACED), WARN(REPLACED)},
-    // A cluster that returns beside its successor stops before it takes writes. A node without
-    // a quorum cannot tell, because its cluster may be serving elsewhere.
-    {IF(PEERS_REPLACED, -PEERS_QUORUM), WARN(REPLACED)},
-    {IF(PEERS_REPLACED, DISK_STAYED), WARN(BESIDE_SUCCESSOR)},
-    {IF(PEERS_REPLACED, NOT_SERVING, PEERS_RETURNED), DO_YIELD, WHY_REPLACED},
-    // A cluster that has been serving stays, because it may have writes that the other lacks.
-    {IF(PEERS_REPLACED, PEERS_LEADER, WAS_SERVING), DO_NOTE_STAYED, WHY_BESIDE_SUCCESSOR,
-     MOMENT},
-    {IF(PEERS_REPLACED), WARN(BESIDE_SUCCESSOR)},
+    {IF(DISK_REPLACED, -ORDER_FOLLOW), WARN(REPLACED)},
+    // A member that meets its successor serves no more. An order or server/rejoin leads it there.
+    {IF(PEERS_REPLACED, ORDER_FOLLOW), DO_SET_ASIDE},
+    {IF(PEERS_REPLACED, SET_REJOIN, -PEERS_QUORUM), WARN(REPLACED)},
+    {IF(PEERS_REPLACED), DO_YIELD, WHY_REPLACED},
     // In all other meetings, only the operator knows which cluster counts.
     {IF(PEERS_OLD_LEADER), WARN(BESIDE_PREDECESSOR)},
     {IF(PEERS_FORK, -PEERS_LEADER), WARN(DROPPED_BY_COPY)},
     {IF(PEERS_CALL), WARN(CALLED)},
     {IF(PEERS_OTHER, PEERS_LEADER), WARN(BESIDE_OTHER)},
-
-{.phase = START_RUNNING, WARNING_OF_RESTORE}, // Does server/restore act? (C11)
-    // A backup never replaces the data of a cluster, but a forgotten setting could act later.
-    {IF(DISK_STARTED, SET_RESTORE, DISK_BY_SETTING), WARN(RESTORE_DONE)},
-    {IF(DISK_STARTED, SET_RESTORE), WARN(RESTORE_UNUSED)},
-    {IF(DISK_STARTED)},
-    // A directory that `consens snapshot restore` has written counts as data.
-    {IF(DISK_RESTORED, -DISK_BY_SETTING, SET_RESTORE), WARN(RESTORE_UNUSED)},
-    {IF(DISK_RESTORED, -DISK_BY_SETTING)},
-    {IF(-DISK_RESTORED, -SET_RESTORE)},
-    // Any founder that has START would have sent it by then (C8).
-    {IF(DISK_CONFIG, PEERS_VOID), DO_DISCARD, .wait = LISTEN},
-    {IF(DISK_CONFIG)},
-    {IF(-SET_RESTORE)},
-    // Without a Config, a restore is only a copy of the file, and gives way to newer data.
-    {IF(DISK_RESTORED, PEERS_DATA), DO_DISCARD},
-    {IF(DISK_RESTORED, FILES_CHANGED), DO_DISCARD},
-    {IF(DISK_RESTORED)},
-    // Only founders restore, and only if no node may have newer data than the backup.
-    {IF(-SELF_FOUNDER)},
-    {IF(PEERS_LATER), WARN(RESTORE_LATER)},
-    {IF(PEERS_DATA), WARN(RESTORE_HEARS_DATA)},
-    // The restart makes it forget a cluster that is gone.
-    {IF(SELF_LEARNER), DO_RESTART, WHY_RESTORE_HEARS_DATA, LISTEN},
-    // All founders must begin with the same backup.
-    {IF(-PEERS_WILLING), WARN(RESTORE_WAITS)},
-    {IF(FILES_BAD), WARN(RESTORE_BAD_FILE)},
-    {ELSE, DO_RESTORE, .wait = LISTEN},
 
 {.phase = START_RUNNING, WARNING_OF_TAKEOVER}, // Why does a takeover not finish? (C12)
     // Only a directory that has never followed a leader knows that an undo loses nothing.
@@ -320,16 +258,9 @@ static const struct row TABLE[] = {
     {IF(RANKS_SAME, -FILES_FETCHED)},
     {ELSE, DO_FETCH, WHY_TAKEOVER_FETCHES},
 
-{.phase = START_RUNNING, WARNING_OF_CLUSTERS}, // Why does an empty node not found? (Z17)
-    {IF(DISK_CONFIG)},
-    {IF(DISK_RESTORED)},
+{.phase = START_RUNNING}, // Does a single node that was dialed found its cluster? (Z17)
     // The caller may have been a stranger, so the node tries again once it has listened.
-    {IF(PORT_DIALED), DO_RESTART, .wait = LISTEN}, // the core halts if a member calls
-    // Unless it is joining a cluster, the operator learns what holds it back.
-    {IF(SELF_LEARNER)},
-    {IF(SET_ADOPT), WARN(EMPTY_ADOPTS)},
-    {IF(SET_JOIN_ONLY, -SET_RESTORE), WARN(EMPTY_JOINS_ONLY)},
-    {IF(DISK_KEPT, -SET_RESTORE, -SET_RECOVER), WARN(EMPTY_BESIDE_KEPT)},
+    {IF(PORT_DIALED, -DISK_CONFIG, -DISK_RESTORED), DO_RESTART, .wait = LISTEN}, // a member's call halts it
 
 {.phase = START_RUNNING}, // Does it rejoin? (Z14)
     // It has no log and no vote yet, so the cluster does not notice the restart.
@@ -394,12 +325,10 @@ struct start_plan start_step(struct start *start, enum start_phase phase, uint64
 {
     struct start_plan plan = {0};
     size_t question = 0;
-    // A process that was frozen has heard nothing, and served nobody.
+    // A process that was frozen has heard nothing.
     bool was_frozen = start->step_ms != 0 && now_ms > start->step_ms + LISTEN;
     if (phase != START_RUNNING || was_frozen) {
         memset(start->timers, 0, sizeof start->timers);
-        start->facts[WAS_SERVING] &= !was_frozen || now_ms < start->step_ms + SILENCE;
-        start->facts[WAS_FROZEN] = was_frozen;
     }
     start->step_ms = phase == START_RUNNING ? now_ms : 0;
     for (const struct row *head = TABLE; head < END; head++) {

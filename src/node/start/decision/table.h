@@ -13,8 +13,6 @@
 
 enum {
     START_LISTEN_MS = 3000, // a running member calls at least once a second
-    // Silent voters may be starting, or their names may not resolve yet.
-    START_SILENCE_MS = 15 * 1000,
     START_QUESTIONS_MAX = 24,
 };
 
@@ -41,14 +39,14 @@ enum start_action {
     DO_ASK_TO_JOIN,
     DO_ASK_URL,
     DO_ASK_PORT,
-    // Without one of these, an empty directory runs but founds no cluster:
+    // An empty directory founds a cluster with the other founders: by itself, or now, for an order.
     DO_FOUND,
+    DO_WAIT, // ... or it joins one, or waits for an order
     // While each step says so, the replica fetches the data of etcd's best log:
     DO_FETCH,
     // Notes in the directory:
     DO_NOTE_OUTLIVED,
-    DO_NOTE_STAYED,
-    DO_YIELD, // note DISK_TWICE or DISK_REPLACED, as the reason says, and refuse
+    DO_YIELD, // note DISK_REPLACED, and refuse
     // A running node first restarts within its process:
     DO_RESTART,
     DO_DISCARD,   // replace the files by nothing, and drop them

@@ -1,0 +1,158 @@
+#include "cli/admin/founders.h"
+
+#include "base/alloc.h"
+#include "base/extremes.h"
+#include "base/fs/files.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "cli/console.h"
+#include "client/request.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { ASK_EVERY_MS = 20 };
+
+static bool is_uploading(const struct founders *founders, const struct founder *node)
+{
+    const struct bootstrap_report *report = &node->report;
+    return !founders->order.is_question && founder_responds(node) && !report->is_busy &&
+           report->cluster[0] == '\0' && report->reason[0] == '\0' &&
+           report->received < founders->order.bytes;
+}
+
+static int send_order(const struct founders *founders, struct founder *node)
+{
+    uint64_t offset = node->report.received;
+    uint64_t part_bytes = smaller(node->report.part_bytes, BOOTSTRAP_PART_BYTES);
+    size_t bytes = is_uploading(founders, node)
+                       ? smaller(founders->order.bytes - offset, part_bytes)
+                       : 0;
+    uint8_t *part = alloc_zeroed(1, bytes + 1);
+    ssize_t read_bytes =
+        bytes > 0 ? pread(founders->backup, part, bytes, (off_t)offset) : 0;
+    if (read_bytes != (ssize_t)bytes) {
+        log_message("consens bootstrap: the backup cannot be read: %s",
+                    read_bytes < 0 ? files_strerror(errno).text
+                                   : "it has become shorter");
+        free(part);
+        return CLI_IO_ERROR;
+    }
+    struct cs_buffer order = {0};
+    struct bootstrap_order placed = founders->order;
+    placed.offset = offset;
+    bootstrap_pack_order(&placed, &order);
+    consens_request_t *request =
+        request_of(OP_BOOTSTRAP, order.data, order.bytes, part, bytes);
+    // The node would drop the order after a longer silence anyway.
+    node->future = remote_send_timed(node->client, request, BOOTSTRAP_ORDER_MS);
+    buffer_fini(&order);
+    free(part);
+    return CLI_OK;
+}
+
+static int take_response(struct founders *founders, struct founder *node, uint64_t now_ms)
+{
+    const struct consens_answer *answer = consens_future_get(node->future);
+    struct bootstrap_report report;
+    int code = remote_exit_code(answer);
+    if (code == CLI_OK &&
+        bootstrap_unpack_report(view_of(answer->value, answer->value_bytes), &report)) {
+        if (report.received > node->report.received ||
+            strcmp(report.cluster, node->report.cluster) != 0) {
+            founders->progress_ms = now_ms;
+        }
+        node->report = report;
+        node->failure.text[0] = '\0';
+    } else {
+        (void)error_set(&node->failure, "%s",
+                        remote_is_too_old(answer) ? "it runs an earlier release"
+                        : code == CLI_OK          ? "its report is malformed"
+                                                  : answer->detail);
+        console_sanitize(node->failure.text);
+    }
+    consens_future_destroy(&node->future);
+    node->next_ms = now_ms + (is_uploading(founders, node) ? 0 : ASK_EVERY_MS);
+    return code == CLI_DENIED ? console_fail("bootstrap", code, &node->failure) : CLI_OK;
+}
+
+struct founder *founders_find(struct founders *founders, const char *name)
+{
+    FOUNDERS_FOREACH(node, founders)
+    {
+        if (founder_is_known(node) && strcmp(node->report.name, name) == 0) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+/* While an endpoint is silent, it may be any of the listed nodes. */
+static void add_listed(struct founders *founders)
+{
+    struct endpoints *endpoints = &founders->target.endpoints;
+    FOUNDERS_FOREACH(node, founders)
+    {
+        if (!founder_is_known(node)) {
+            return;
+        }
+    }
+    const struct bootstrap_report *report = &founders->nodes[0].report;
+    struct endpoints listed;
+    struct error ignored;
+    const char *names = report->founders;
+    bool is_valid = endpoints_parse(report->endpoints, &listed, &ignored);
+    for (uint32_t i = 0; is_valid && i < listed.count && *names != '\0'; i++) {
+        char name[MEMBER_NAME_BYTES];
+        size_t bytes = strcspn(names, ",");
+        (void)snprintf(name, sizeof name, "%.*s", (int)bytes, names);
+        names += bytes + (names[bytes] == ',');
+        if (founders_find(founders, name) == NULL &&
+            endpoints->count < CONSENS_ENDPOINTS_MAX &&
+            !endpoints_has(endpoints, listed.items[i].name)) {
+            endpoints->items[endpoints->count++] = listed.items[i];
+        }
+    }
+}
+
+int founders_exchange(struct founders *founders, uint64_t now_ms)
+{
+    int code = CLI_OK;
+    FOUNDERS_FOREACH(node, founders)
+    {
+        if (code == CLI_OK && node->client == NULL) {
+            node->client =
+                target_connect(&founders->target, 1u << (node - founders->nodes));
+            code = node->client != NULL ? CLI_OK : CLI_USAGE;
+        }
+        if (code == CLI_OK && node->future != NULL &&
+            consens_future_is_done(node->future)) {
+            code = take_response(founders, node, now_ms);
+        }
+        if (code == CLI_OK && node->future == NULL && now_ms >= node->next_ms) {
+            code = send_order(founders, node);
+        }
+    }
+    add_listed(founders);
+    return code;
+}
+
+void founders_give_order(struct founders *founders)
+{
+    founders->order.is_question = false;
+    FOUNDERS_FOREACH(node, founders)
+    {
+        node->next_ms = 0;
+    }
+}
+
+void founders_close(struct founders *founders)
+{
+    FOUNDERS_FOREACH(node, founders)
+    {
+        consens_client_destroy(&node->client);
+        consens_future_destroy(&node->future);
+    }
+}
