@@ -78,12 +78,35 @@ static void a_snapshot_that_would_outgrow_the_volume_takes_no_spare(void **state
     assert_int_equal(spares_measure(&files, name), 9 * UNIT_BYTES);
 }
 
+/* Cuts a snapshot that has 3 units of content and owns 9. Returns its size in units. */
+static uint64_t cut_snapshot(const struct files *files, uint64_t units_max)
+{
+    char name[FILES_NAME_BYTES];
+    snapshot_name(name, SNAPSHOT_FINISHED, 9);
+    (void)files->remove_file(files->context, name);
+    int handle = files->open_file(files->context, name, true);
+    assert_int_equal(files->allocate(files->context, handle, 3 * UNIT_BYTES), 0);
+    assert_int_equal(files->reserve(files->context, handle, 9 * UNIT_BYTES), 0);
+    assert_int_equal(files->close_file(files->context, handle), 0);
+    spares_cut_snapshot(files, name, 3 * UNIT_BYTES, units_max * UNIT_BYTES);
+    return (uint64_t)spares_measure(files, name) / UNIT_BYTES;
+}
+
+static void a_snapshot_gives_up_only_space_that_it_will_not_miss(void **state)
+{
+    const struct files files = sim_disk_files(*state);
+    assert_int_equal(cut_snapshot(&files, 2), 9);
+    assert_int_equal(cut_snapshot(&files, 4), 3);
+    assert_int_equal(cut_snapshot(&files, 7), 7); // the volume is nearly full
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(spares_grow_as_far_as_the_volume_has_room),
         TEST(spares_are_cut_once_they_are_a_quarter_too_large),
+        TEST(a_snapshot_gives_up_only_space_that_it_will_not_miss),
         TEST(removed_spares_give_their_space_back),
         TEST(a_snapshot_that_would_outgrow_the_volume_takes_no_spare),
     };

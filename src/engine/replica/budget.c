@@ -3,6 +3,7 @@
 #include "base/extremes.h"
 #include "base/limits.h"
 #include "engine/replica/inspect.h"
+#include "engine/wal/spares.h"
 
 enum {
     MEBIBYTE = 1048576,
@@ -117,10 +118,14 @@ static void plan_reserve(const struct budget_facts *facts, struct replica_budget
     uint64_t reserve = find_reserve_bytes(facts);
     uint64_t room = find_snapshot_max(facts) / STEP_BYTES * STEP_BYTES;
     budget->reserve_bytes = budget->is_short ? 0 : smaller(reserve, room);
-    budget->reserve_bytes_max = 2 * reserve;
     budget->ready_count =
         WORKING_SEGMENTS + facts->state_bytes / 3 * 2 / larger(facts->segment_bytes, 1);
     budget->is_confined = is_confined(facts);
+    // A confined node cannot get space back, so it keeps enough for the state to double.
+    uint64_t factor = budget->is_confined ? 2 : 1;
+    budget->reserve_bytes_max = factor * reserve;
+    budget->ready_max =
+        factor * (budget->ready_count + budget->ready_count / GROWTH_PART);
 }
 
 struct replica_budget budget_of(const struct budget_facts *facts)
@@ -151,9 +156,10 @@ struct replica_budget budget_of(const struct budget_facts *facts)
     budget.state_bytes_max = budget.is_short ? UINT64_MAX : find_state_max(facts);
     bool is_log_long =
         facts->log_count > 1 && facts->log_bytes > budget.log_bytes_max / 2;
-    budget.wants_snapshot =
-        is_log_long || facts->base_bytes > largest || facts->base_bytes / 2 > next;
     plan_reserve(facts, &budget);
+    budget.wants_snapshot = is_log_long || facts->base_bytes > largest ||
+                            facts->base_bytes / 2 > next ||
+                            spares_is_excess(facts->base_bytes, budget.reserve_bytes_max);
     // On a confined node, another program would take a released segment.
     bool releases = budget.is_crowded || (budget.is_short && !budget.is_confined);
     budget.owned_log_bytes = releases ? 0 : larger(for_log, files);

@@ -31,7 +31,8 @@ struct replica_budget {
     uint64_t state_bytes_max; // the node's limit (S9); UINT64_MAX if is_short
     uint64_t log_bytes_max;   // for the segments in use, without the reserve of one more
     uint64_t owned_log_bytes; // for all segments; 0: as log_bytes_max
-    uint64_t ready_count;     // of segments to keep ready (W9)
+    uint64_t ready_count;     // of segments to keep ready (W9) ...
+    uint64_t ready_max;       // ... and to give up beyond this
     uint64_t reserve_bytes;   // to own for each of two snapshots (W9) ...
     uint64_t reserve_bytes_max; // ... and to give up beyond this
     uint64_t snapshot_bytes;    // upper bound for a snapshot of the current state

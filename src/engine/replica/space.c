@@ -46,6 +46,22 @@ static uint64_t find_waiting_bytes(const struct replica *replica)
     return bytes + (takes_reserve ? segment_bytes : 0);
 }
 
+/* False while the state is missing or about to be replaced, so that its size says nothing. */
+static bool may_free_reserve(const struct replica *replica)
+{
+    return replica_has_state(replica) && !replica_is_receiving(replica);
+}
+
+/* Each measurement frees one segment, because removing many at once would stall commits (W8). */
+static uint64_t find_ready_max(const struct replica *replica)
+{
+    const struct space *space = &replica->space;
+    uint64_t count =
+        space->usage.ready_bytes / larger(replica->settings.segment_bytes, 1);
+    return may_free_reserve(replica) ? larger(space->budget.ready_max, minus(count, 1))
+                                     : 0;
+}
+
 static void limit_log(struct replica *replica)
 {
     struct space *space = &replica->space;
@@ -55,6 +71,7 @@ static void limit_log(struct replica *replica)
         .waiting_bytes = find_waiting_bytes(replica),
         .owned_bytes = budget->owned_log_bytes,
         .ready_count = budget->ready_count,
+        .ready_max = find_ready_max(replica),
         .early_count = replica->chores.prepares_early ? 1 : 0,
         .snapshot_bytes = budget->is_short ? budget->snapshot_bytes : 0,
     };
@@ -89,7 +106,8 @@ void space_flush(struct replica *replica)
             .slot = replica->saving.base.slot,
             .bytes = replica_reserve_bytes(replica),
             .reserve_bytes = space->budget.reserve_bytes,
-            .reserve_bytes_max = space->budget.reserve_bytes_max,
+            .reserve_bytes_max =
+                may_free_reserve(replica) ? space->budget.reserve_bytes_max : 0,
         };
         space->is_asking = true;
         space->asked_bytes = kv_bytes(replica->kv);

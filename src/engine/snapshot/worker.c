@@ -309,6 +309,25 @@ static void count_file(void *context, const char *name)
     }
 }
 
+/* A snapshot that follows a large deletion begins with the reserve of the old state (W9). */
+static void cut_base(const struct files *files, cs_slot slot, uint64_t bytes_max)
+{
+    char name[FILES_NAME_BYTES];
+    snapshot_name(name, SNAPSHOT_FINISHED, slot);
+    int64_t owned_bytes = files->reserve != NULL ? spares_measure(files, name) : 0;
+    if (owned_bytes < 0 || !spares_is_excess((uint64_t)owned_bytes, bytes_max)) {
+        return;
+    }
+    struct snapshot_reader reader;
+    enum wal_status status =
+        snapshot_reader_open(&reader, files, slot, SNAPSHOT_ANY_TYPE);
+    uint64_t content_bytes = reader.head.file_bytes;
+    snapshot_reader_close(&reader);
+    if (status == WAL_OK) {
+        spares_cut_snapshot(files, name, content_bytes, bytes_max);
+    }
+}
+
 /* Reads the free space twice, so that a file that grows or is removed is not counted double. */
 static void measure(struct snapshot_worker *worker,
                     const struct snapshot_order *order,
@@ -322,6 +341,7 @@ static void measure(struct snapshot_worker *worker,
     struct snapshot_usage *usage = &notice->usage;
     struct files_identity volume = {0};
     worker->reserve_bytes = larger(order->reserve_bytes, FILES_ALIGN_BYTES);
+    cut_base(files, order->slot, order->reserve_bytes_max);
     spares_reserve(files, order->slot, order->reserve_bytes, order->reserve_bytes_max);
     uint64_t before = files->free_bytes(files->context);
     notice->kind = NOTICE_SPACE;

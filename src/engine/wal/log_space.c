@@ -222,7 +222,8 @@ static void time_wait(struct log_writer *log)
 static bool enforce_limit(struct log_writer *log)
 {
     uint64_t owned_bytes = find_owned_bytes(log);
-    while (!log->has_waited && wal_trim_ready(log->wal, owned_bytes)) {
+    while (!log->has_waited &&
+           wal_trim_ready(log->wal, owned_bytes, log->limit.ready_max)) {
         // One file at a time.
     }
     bool fits = wal_fits_segments(log->wal, 1, owned_bytes);

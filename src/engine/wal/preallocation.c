@@ -88,9 +88,12 @@ bool wal_fits_segments(const struct wal *wal, uint32_t count, uint64_t bytes_max
     return all_bytes(wal) + count * wal->settings.segment_bytes <= bytes_max;
 }
 
-bool wal_trim_ready(struct wal *wal, uint64_t bytes_max)
+bool wal_trim_ready(struct wal *wal, uint64_t bytes_max, uint64_t ready_max)
 {
-    if (wal->ready_count == 0 || all_bytes(wal) <= bytes_max) {
+    // One beyond the wanted segments may be an early one (S13), which would be prepared again.
+    bool is_excess =
+        ready_max > 0 && wal->ready_count > larger(ready_max, count_wanted(wal) + 1);
+    if (wal->ready_count == 0 || (all_bytes(wal) <= bytes_max && !is_excess)) {
         return false;
     }
     char name[FILES_NAME_BYTES];

@@ -6,7 +6,10 @@
 #include <errno.h>
 #include <string.h>
 
-enum { OWNED_FILES = 2 }; // the last snapshot and the next
+enum {
+    OWNED_FILES = 2, // the last snapshot and the next
+    EXCESS_PART = 4, // a state that shrinks by less may grow again
+};
 
 static const cs_slot FIRST_SLOT = 999999999999999998;
 
@@ -139,6 +142,19 @@ bool spares_keep(const struct files *files, const char *name)
            files->rename_file(files->context, name, spare) == 0;
 }
 
+bool spares_is_excess(uint64_t owned_bytes, uint64_t bytes_max)
+{
+    return bytes_max > 0 && minus(owned_bytes, bytes_max) > bytes_max / EXCESS_PART;
+}
+
+/* Leaves the file `bytes` long, and frees all space after that. */
+static void cut(const struct files *files, int handle, uint64_t bytes)
+{
+    // The first call may only move the file's end. The second frees the space after it.
+    (void)files->shrink(files->context, handle, bytes);
+    (void)files->shrink(files->context, handle, bytes);
+}
+
 static void
 resize(const struct files *files, const char *name, uint64_t bytes, uint64_t bytes_max)
 {
@@ -150,10 +166,8 @@ resize(const struct files *files, const char *name, uint64_t bytes, uint64_t byt
     uint64_t owned_bytes = measured < 0 ? bytes : (uint64_t)measured;
     if (owned_bytes < bytes && files->free_bytes(files->context) >= bytes - owned_bytes) {
         (void)files->reserve(files->context, handle, bytes);
-    } else if (bytes_max > 0 && minus(owned_bytes, bytes_max) > bytes_max / 4) {
-        // The first call may only move the file's end. The second frees the space after it.
-        (void)files->shrink(files->context, handle, bytes_max);
-        (void)files->shrink(files->context, handle, bytes_max);
+    } else if (spares_is_excess(owned_bytes, bytes_max)) {
+        cut(files, handle, bytes_max);
     }
     (void)files->close_file(files->context, handle);
 }
@@ -183,6 +197,24 @@ void spares_reserve(const struct files *files,
     }
     snapshot_name(name, SNAPSHOT_FINISHED, base_slot);
     resize(files, name, bytes, UINT64_MAX);
+}
+
+void spares_cut_snapshot(const struct files *files,
+                         const char *name,
+                         uint64_t content_bytes,
+                         uint64_t bytes_max)
+{
+    int handle = bytes_max > content_bytes ? files->open_file(files->context, name, false)
+                                           : -ERANGE;
+    if (handle < 0) {
+        return;
+    }
+    cut(files, handle, bytes_max);
+    // Only a full volume needs the zeros: another program would take their space.
+    if (files->free_bytes(files->context) >= 2 * bytes_max) {
+        (void)files->shrink(files->context, handle, content_bytes);
+    }
+    (void)files->close_file(files->context, handle);
 }
 
 void spares_remove(const struct files *files)

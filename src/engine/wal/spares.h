@@ -41,6 +41,18 @@ void spares_reserve(const struct files *files,
                     uint64_t bytes,
                     uint64_t bytes_max);
 
+/* True if a file owns so much more than `bytes_max` (0: no limit) that it should be cut. */
+bool spares_is_excess(uint64_t owned_bytes, uint64_t bytes_max);
+
+/*
+ * Frees the space of a finished snapshot beyond `bytes_max`, unless its content needs more.
+ * `content_bytes` must come from the file's own header. Call spares_reserve() afterwards.
+ */
+void spares_cut_snapshot(const struct files *files,
+                         const char *name,
+                         uint64_t content_bytes,
+                         uint64_t bytes_max);
+
 /* Frees the spares' space for other files of this node. */
 void spares_remove(const struct files *files);
 

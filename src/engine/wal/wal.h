@@ -322,6 +322,7 @@ struct wal_limit {
     uint64_t waiting_bytes; // the same while a commit waits for a segment
     uint64_t owned_bytes;   // of all segments, if above those limits
     uint64_t ready_count;   // to keep ready, if above the setting (W9)
+    uint64_t ready_max;     // further ready ones are removed; 0: no limit
     uint64_t early_count;   // more may be prepared now, in this node's turn (S13)
     // The size of the next snapshot, if the disk is too small for it and the log; else 0.
     uint64_t snapshot_bytes;
@@ -335,8 +336,11 @@ bool wal_has_next_segment(const struct wal *wal);
 bool wal_is_in_last_segment(const struct wal *wal);
 /* True if the segments would total at most `bytes_max` after adding `count` more. */
 bool wal_fits_segments(const struct wal *wal, uint32_t count, uint64_t bytes_max);
-/* Removes the last preallocated segment if the total exceeds `bytes_max`. False if it did not. */
-bool wal_trim_ready(struct wal *wal, uint64_t bytes_max);
+/*
+ * Removes the last preallocated segment if the total exceeds `bytes_max`, or if more than
+ * `ready_max` are ready (0: no limit). False if it did not.
+ */
+bool wal_trim_ready(struct wal *wal, uint64_t bytes_max, uint64_t ready_max);
 
 /* Leaves preallocation to a helper: a commit that finds no ready segment returns WAL_FULL. */
 void wal_use_helper(struct wal *wal);
