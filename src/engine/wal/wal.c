@@ -9,6 +9,7 @@
 #include "engine/wal/preallocation.h"
 
 #include "base/check.h"
+#include "base/log.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -383,7 +384,14 @@ int wal_mark_stale(const struct files *files, struct paxos_id fresh_incarnation)
 
 int wal_adopt_base(const struct files *files, const struct wal_base *base)
 {
-    return change_superblock(files, adopt_base, base);
+    int error = change_superblock(files, adopt_base, base);
+    if (error == 0) {
+        log_line(LOG_LEVEL_INFO,
+                 "event=snapshot_installed slot=%llu meaning=\"the node restarts with a "
+                 "peer's snapshot, because it lacks data that the log no longer has\"",
+                 (unsigned long long)base->slot);
+    }
+    return error;
 }
 
 /* ---- commits ----------------------------------------------------------------------- */

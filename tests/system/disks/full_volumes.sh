@@ -62,6 +62,7 @@ is "... and while the smallest node is down" ok "$(clients churn 0 160)"
 start_on 2
 until_true 60 same_digests
 is "it receives a snapshot beside its own" 0 $?
+like "... and logs that" 'event=snapshot_installed slot=' "$(cat "$work/node-2.log")"
 for i in 0 1 2; do kill_nine "$i"; done
 for i in 0 1 2; do start_on "$i"; done
 until_true 60 all_ready
