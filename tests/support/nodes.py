@@ -65,6 +65,12 @@ class Nodes:
                                                     stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         return self.processes[name]
 
+    def bootstrap(self, program, *options):
+        """Founds the cluster of nodes with a secret or `insecure`, which wait for that after their first start."""
+        command = [program, "bootstrap", "--wait", f"{self.patience_s}s", *(options or ("--config", "consens.cfg"))]
+        subprocess.run(command, cwd=self.directory, env=self.environment, stdin=subprocess.DEVNULL,
+                       stdout=subprocess.DEVNULL, timeout=2 * self.patience_s, check=True)
+
     def end(self, names, number=signal.SIGKILL):
         """Signals all of them before it waits for one, so that they fail together. Returns their exit codes.
 

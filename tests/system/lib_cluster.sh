@@ -1,5 +1,5 @@
 # lib_cluster.sh: starts nodes and clusters. lib.sh sources it. ../support/nodes.py does the same for Python.
-# shellcheck shell=bash disable=SC2154,SC2034 # lib.sh sets work, and uses pids
+# shellcheck shell=bash disable=SC2154,SC2034 # lib.sh sets work, via and consens, and uses pids
 
 # spawn_node NODE COMMAND...: runs consens or etcd in the background. At the script's end lib.sh kills
 # the process, and searches its log for reports of sanitizers. The log is $work/node-NODE.log, where
@@ -18,6 +18,15 @@ spawn_with_new_log() {
 
 # start_cluster COUNT [SECONDS]: starts so many nodes on new ports, and waits until all are ready.
 start_cluster() { free_ports "$1" && start_all && until_true "${2:-30}" all_ready; }
+
+# bootstrap_cluster [OPTION...]: founds the cluster of nodes with a secret or `insecure`, which wait for
+# that after their first start. It runs in $work, by default with consens.cfg, and through ${via[@]}.
+bootstrap_cluster() {
+    [ $# -gt 0 ] || set -- --config consens.cfg
+    (cd "$work" && "${via[@]}" "$consens" bootstrap "$@") >"$work/bootstrap.log" 2>&1 && return
+    is 'consens bootstrap founds the cluster' 0 "$? $(<"$work/bootstrap.log")"
+    return 1
+}
 
 has_stored_log() { body_of "$1" /-/status | grep -qE '"length":([1-9][0-9]*),"durable":\1,'; }
 

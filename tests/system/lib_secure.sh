@@ -33,9 +33,12 @@ start() { # node index [OPTION...]
 
 url() { echo "https://127.0.0.1:${ports[$1]}"; }
 
-# secure_cluster N: initializes and starts N nodes, and waits until all are ready.
-secure_cluster() { secure_init "$1" && start_all && until_true 30 all_ready; }
-secure_etcd_cluster() { secure_init "$1" && with_etcd && start_all && until_true 30 all_ready; }
+# found_all: the first start of all nodes. It founds their cluster, and waits until all are ready.
+found_all() { start_all && bootstrap_cluster --config consens.cfg && until_true 30 all_ready; }
+
+# secure_cluster N: initializes and founds a cluster of N nodes.
+secure_cluster() { secure_init "$1" && found_all; }
+secure_etcd_cluster() { secure_init "$1" && with_etcd && found_all; }
 
 as_root() { curl -sS -m 10 --oauth2-bearer "$root_token" "$@" 2>&1; }
 

@@ -136,9 +136,10 @@ export class Cluster {
         fs.appendFileSync(file, `\n${settings}\n`);
     }
 
-    /** Starts all nodes, and waits until they are ready. */
+    /** The first start of all nodes. It founds their cluster, and waits until they are ready. */
     async start() {
         this.nodes.forEach((node) => node.start());
+        if (this.secure) await this.command('bootstrap');
         await Promise.all(this.nodes.map((node) => node.ready()));
         if (this.secure) this.adminToken = await this.addToken('admin', '--admin');
         return this;
