@@ -1,6 +1,7 @@
 #include "cli/admin/founders.h"
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/extremes.h"
 #include "base/fs/files.h"
 #include "base/log.h"
@@ -9,11 +10,12 @@
 #include "client/request.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { ASK_EVERY_MS = 20 };
+enum { ASK_EVERY_MS = 20, QUORUM_WAIT_MS = 500 };
 
 static bool is_uploading(const struct founders *founders, const struct founder *node)
 {
@@ -155,4 +157,29 @@ void founders_close(struct founders *founders)
         consens_client_destroy(&node->client);
         consens_future_destroy(&node->future);
     }
+}
+
+bool founders_report_quorum(const struct target_options *options,
+                            const char *cluster,
+                            char out_name[MEMBER_NAME_BYTES])
+{
+    struct founders *founders = alloc_zeroed(1, sizeof *founders);
+    founders->order = (struct bootstrap_order){BOOTSTRAP_RECOVER, .is_question = true};
+    uint64_t until_ms = clock_now_ms() + QUORUM_WAIT_MS;
+    bool can_ask = target_is_usable(options) &&
+                   target_find("recover", options, &founders->target) == CLI_OK;
+    out_name[0] = '\0';
+    while (can_ask && out_name[0] == '\0' && clock_now_ms() < until_ms) {
+        can_ask = founders_exchange(founders, clock_now_ms()) == CLI_OK;
+        FOUNDERS_FOREACH(node, founders)
+        {
+            if (node->report.has_quorum && strcmp(node->report.cluster, cluster) == 0) {
+                memcpy(out_name, node->report.name, MEMBER_NAME_BYTES);
+            }
+        }
+        (void)poll(NULL, 0, 1);
+    }
+    founders_close(founders);
+    free(founders);
+    return out_name[0] != '\0';
 }

@@ -52,4 +52,12 @@ void founders_give_order(struct founders *founders);
 struct founder *founders_find(struct founders *founders, const char *name);
 void founders_close(struct founders *founders);
 
+/*
+ * Asks the nodes of these options for half a second. True if one, whose name goes to `out_name`,
+ * reports that this cluster has a quorum.
+ */
+bool founders_report_quorum(const struct target_options *options,
+                            const char *cluster,
+                            char out_name[MEMBER_NAME_BYTES]);
+
 #endif

@@ -6,6 +6,7 @@
 #include "node/start/recover.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "cli/admin/founders.h"
 #include "cli/admin/offline.h"
 #include "cli/admin/recover_newest.h"
 #include "cli/admin/snapshot_series.h"
@@ -450,6 +451,26 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
     return code;
 }
 
+/* The new cluster would stop the one that serves (Z16), and may lack its writes. */
+static int check_no_quorum(const struct recovery *recovery, struct error *out_error)
+{
+    const struct target_options options = {.config = recovery->source.file,
+                                           .secret = recovery->source.secret};
+    char name[MEMBER_NAME_BYTES];
+    if (recovery->settings.node_count == 1 || recovery->settings.as_etcd.is_on ||
+        !founders_report_quorum(
+            &options, field_format_id(recovery->replay.head.cluster_id).text, name)) {
+        return CLI_OK;
+    }
+    (void)error_set(
+        out_error,
+        "%s reports that the cluster has a quorum, so it needs no recovery. Nothing "
+        "was changed. To repair this node, replace it (members.md). For a drill on a "
+        "copy, use settings that list no other node",
+        name);
+    return CLI_CONFLICT;
+}
+
 static int recover_in_place(struct recovery *recovery, struct error *out_error)
 {
     const char *directory = recovery->settings.data_directory;
@@ -465,6 +486,7 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
     int code = (int)directory_open(&files, directory, FOR_RESCUE, out_error);
     code = code == CLI_OK ? recover_read(&job, out_error) : code;
     code = code == CLI_OK ? check_damage(recovery, out_error) : code;
+    code = code == CLI_OK ? check_no_quorum(recovery, out_error) : code;
     code = code == CLI_OK ? recover_write(&job, out_error) : code;
     if (code == CLI_OK && !print_forced(recovery, job.kept.text)) {
         (void)error_set(out_error,

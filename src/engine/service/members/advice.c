@@ -430,10 +430,16 @@ static void add_recovery_steps(const struct replica *replica,
     advice_add_members(replica, ". Check that the volume is mounted on ",
                        survey->members[EMPTY] | survey->members[AWAITING], "", out);
     add_restore_step(survey, out);
-    error_add(out, ". If the missing data is permanently lost, stop all nodes and run "
-                   "`consens recover FILE --config CONFIG --node NAME`");
-    advice_add_members(replica, " on ", survivors, " and", out);
-    error_add(out, " on any other node with data");
+    if (replica_settings_of(replica)->needs_entry) { // it runs as etcd
+        error_add(
+            out,
+            ". If the missing data is permanently lost, restart a node that has data with force-new-cluster");
+    } else {
+        error_add(
+            out,
+            ". If the missing data is permanently lost, run consens bootstrap --from-node NAME for a node that has data");
+    }
+    advice_add_members(replica, " (", survivors, ")", out);
 }
 
 /* The two sides of a cluster whose only voter has founded another one (Z8). */
