@@ -27,6 +27,8 @@ enum {
     LEVEL_ERASE = 7,
     // Access tokens that a restore has suspended, and the operation that confirms them.
     LEVEL_SUSPENDED_TOKENS = 7,
+    // A login key that is drawn while auth is off, and that `auth enable` keeps (U10).
+    LEVEL_EARLY_LOGINS = 7,
     // The entry that raises the revision after copies of directories were adopted (C10).
     LEVEL_REVISION_JUMP = 7,
 };

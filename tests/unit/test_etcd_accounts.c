@@ -107,11 +107,14 @@ static void logins_and_tokens_get_the_errors_that_clients_know(void **state)
     ASK("/auth/authenticate", "'name':'root'", "error 2: auth: *no password user");
     be(NULL);
     ASK("/kv/range", "'key':<a>", NO_NAME);
-    ASK("/maintenance/status", "", NO_NAME);
+    ASK("/maintenance/status", "", "r1 version:* leader:*");
     ASK("/auth/status", "", NO_NAME);
     ASK("/cluster/member/list", "'linearizable':true", "r0 members{*peerURLs*");
     be("unknown");
     ASK("/kv/range", "'key':<a>", DENIED);
+    ASK("/maintenance/status", "", "r1 version:* leader:*");
+    etcd_rig.caller.token = view_of_text("OfEtcd.12");
+    ASK("/maintenance/status", "", BAD_TOKEN);
 }
 
 static struct etcd_rig_call *

@@ -75,7 +75,8 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
     (void)state;
     add_ann();
     ASK("/kv/put", "'key':<a/x>", NO_USER);
-    ASK("/maintenance/status", "", NO_USER);
+    expect_trust("/maintenance/status", "{}",
+                 "r0 version:3.7.4 dbSize:1 leader:* dbSizeInUse:1 *", false);
     expect_trust("/cluster/member/list", "{}", "r0 members{*clientURLs:http://c:1} | ok",
                  false);
     expect_trust(HEALTH, "{}", "status:1 | ok", false);
@@ -103,7 +104,7 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
     ASK("/maintenance/hash", "", DENIED);
     ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
     ASK("/maintenance/status", "",
-        "r2 version:3.6.14 dbSize:1 * dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:*");
+        "r2 version:3.7.4 dbSize:1 * dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:*");
     etcd_rig.caller.is_tls = false;
     ASK("/kv/put", "'key':<a/x>", "error 16: consens: the token was sent without TLS*");
     ASK("/auth/authenticate", "'name':'ann','password':'" ANN "'",
@@ -427,7 +428,7 @@ static void members_have_the_ids_that_status_and_move_leader_use(void **state)
     (void)snprintf(text, sizeof text, "{'targetID':%lld}", id);
     etcd_rig_ask("/maintenance/transfer-leadership", text, "r1");
     (void)snprintf(text, sizeof text,
-                   "r1 version:3.6.14 dbSize:1 leader:%lld raftIndex:* raftTerm:* "
+                   "r1 version:3.7.4 dbSize:1 leader:%lld raftIndex:* raftTerm:* "
                    "dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:* downgradeInfo{}",
                    id);
     ASK("/maintenance/status", "", text);

@@ -308,6 +308,34 @@ static void a_new_cluster_gets_a_new_login_key(void **state)
     assert_true(kv_auth_is_enabled(kv));
 }
 
+static void enable_keeps_only_a_key_that_was_drawn_while_auth_was_off(void **state)
+{
+    (void)state;
+    const struct cs_view early = TEXT("ABCDEFGHIJKLMNOPABCDEFGHIJKLMNOP");
+    const struct cs_view late = TEXT("abcdefghijklmnopabcdefghijklmnop");
+    must((struct auth_change){.action = AUTH_DISABLE});
+    must((struct auth_change){AUTH_SET_KEY, .secret = early}); // below its level
+    assert_memory_equal(kv_login_key(kv), KEY.data, LOGIN_KEY_BYTES);
+    kv_raise_level(kv, LEVEL_EARLY_LOGINS);
+    must((struct auth_change){AUTH_SET_KEY, .secret = early});
+    must((struct auth_change){AUTH_SET_KEY, .secret = late});
+    reload();
+    assert_false(kv_auth_is_enabled(kv));
+    must((struct auth_change){AUTH_ENABLE, .secret = late});
+    assert_memory_equal(kv_login_key(kv), early.data, LOGIN_KEY_BYTES);
+
+    must((struct auth_change){.action = AUTH_DISABLE});
+    reload();
+    must((struct auth_change){AUTH_ENABLE, .secret = late});
+    assert_memory_equal(kv_login_key(kv), late.data, LOGIN_KEY_BYTES);
+
+    must((struct auth_change){.action = AUTH_DISABLE});
+    must((struct auth_change){AUTH_SET_KEY, .secret = early});
+    kv_leave_cluster(kv, 0, 0);
+    must((struct auth_change){AUTH_ENABLE, .secret = KEY});
+    assert_memory_equal(kv_login_key(kv), KEY.data, LOGIN_KEY_BYTES);
+}
+
 static uint64_t digest_of_import(struct cs_view name, struct cs_view hash, uint32_t roles)
 {
     struct kv *imported = kv_new();
@@ -343,6 +371,7 @@ int main(void)
         TEST(a_lease_needs_the_right_to_each_of_its_keys),
         TEST(each_limit_refuses_and_leaves_a_state_that_loads),
         TEST(a_new_cluster_gets_a_new_login_key),
+        TEST(enable_keeps_only_a_key_that_was_drawn_while_auth_was_off),
         TEST(members_that_differ_only_in_a_salt_are_equal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -577,7 +577,8 @@ static void only_the_same_token_and_rights_confirm_by_declaration(void **state)
     assert_int_equal(kv_suspended_user_count(kv), 2);
     assert_int_equal(apply(0, adding(user_of("ann"))), CS_UPDATED);
     assert_int_equal(apply(0, adding(replacing)), CS_UPDATED);
-    assert_false(is_suspended(ann) || is_suspended(bob)); // with their ids, for their leases
+    assert_false(is_suspended(ann) ||
+                 is_suspended(bob)); // with their ids, for their leases
     assert_int_equal(apply(0, adding(user_of("ann"))), CS_OK);
 }
 

@@ -186,6 +186,45 @@ static void a_new_login_key_ends_the_watches_of_the_old_one(void **state)
     assert_pending(kept);
 }
 
+static struct request etcd_login(const char *name, const char *password)
+{
+    struct request request = accounts_login_request(name, password);
+    request.is_etcd = true;
+    return request;
+}
+
+static void a_login_from_before_enable_stays_valid_until_the_next_one(void **state)
+{
+    (void)state;
+    const struct caller old = accounts_log_in("pg", "pg");
+    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_expect(etcd_login("pg", "wrong"), CS_CHANGE_REFUSED, "not enabled");
+    accounts_expect(etcd_login("who", "who"), CS_CHANGE_REFUSED, "not enabled");
+    uint8_t token[LOGIN_BYTES];
+    const struct nodes_answer *answer = accounts_await(
+        secure_send(secure.follower, etcd_login("pg", "pg")), CS_OK, LOGIN_PREFIX);
+    assert_true(login_parse(answer->reply.result.value, token));
+    const struct caller early = {.kind = CREDENTIAL_LOGIN,
+                                 .credential = view_of(token, sizeof token)};
+    uint64_t wide = secure_send(secure.follower, accounts_request(early, OP_WATCH, ""));
+    uint64_t kept =
+        secure_send(secure.follower, accounts_request(early, OP_WATCH, "pg/"));
+    assert_pending(wide);
+
+    secure_cut_follower(true);
+    accounts_change(AUTH_ENABLE, NULL, NULL);
+    expect_at_follower(accounts_request(early, OP_PUT, "pg/k"), CS_CREATED);
+    secure_cut_follower(false);
+    (void)accounts_await(wide, CS_FORBIDDEN, "");
+    assert_pending(kept);
+    accounts_expect(accounts_request(old, OP_GET, "pg/k"), CS_UNAUTHORIZED, "");
+
+    accounts_root = accounts_log_in("root", "root");
+    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_expect(accounts_request(early, OP_GET, "pg/k"), CS_UNAUTHORIZED, "");
+}
+
 static uint64_t watch_as(struct caller caller)
 {
     uint64_t id = secure_send(secure.follower, accounts_request(caller, OP_WATCH, "pg/"));
@@ -287,6 +326,7 @@ int main(void)
         ACCOUNTS_TEST(a_lost_right_ends_the_requests_that_need_it),
         ACCOUNTS_TEST(enable_ends_the_watches_of_strangers_only),
         ACCOUNTS_TEST(a_new_login_key_ends_the_watches_of_the_old_one),
+        ACCOUNTS_TEST(a_login_from_before_enable_stays_valid_until_the_next_one),
         ACCOUNTS_TEST(a_dropped_secret_ends_the_watches_of_its_logins_only),
         ACCOUNTS_TEST(an_account_may_ask_only_about_itself),
         ACCOUNTS_TEST(tokens_work_beside_accounts_on_a_cluster_with_a_secret),

@@ -275,7 +275,7 @@ static void all_nodes_name_one_cluster_and_a_term_that_rises(void **state)
     }
 }
 
-static void a_stranger_learns_only_names_and_urls(void **state)
+static void a_stranger_learns_only_names_urls_and_the_leader(void **state)
 {
     (void)state;
     static const char *const CALLERS[] = {NULL, "unknown", "web", "root"};
@@ -287,7 +287,7 @@ static void a_stranger_learns_only_names_and_urls(void **state)
             &nodes_answer_to(secure.nodes, secure.nodes->last_ticket)->reply;
         assert_true(view_is_text(own->name, replica_own_name(replica_of(secure.leader))));
         assert_true(view_is_text(own->url, URLS[0]));
-        assert_int_equal(view_compare(report.leader, own->name) == 0, i >= 2);
+        assert_int_equal(view_compare(report.leader, own->name), 0);
         assert_int_equal(reply->revision + reply->term + reply->leader.bytes > 0, i >= 2);
         assert_int_equal(
             own->peer.bytes + report.state_bytes + report.applied + report.decided > 0,
@@ -384,7 +384,7 @@ int main(void)
         SECURE_TEST(a_started_node_shows_no_key_until_it_has_caught_up),
         SECURE_TEST(after_an_orderly_stop_local_reads_need_no_leader),
         SECURE_TEST(all_nodes_name_one_cluster_and_a_term_that_rises),
-        SECURE_TEST(a_stranger_learns_only_names_and_urls),
+        SECURE_TEST(a_stranger_learns_only_names_urls_and_the_leader),
         SECURE_TEST(a_lease_is_read_in_pages_and_expires_in_an_idle_cluster),
         SECURE_TEST(the_ids_of_many_leases_come_in_pages),
     };

@@ -278,7 +278,8 @@ static int confirm(struct remote *remote, const struct cli_arguments *names)
         remote->arguments = (struct cli_arguments){1, names->values + i};
         int outcome = confirm_one(remote, names->values[i]);
         if (outcome == CLI_NOT_FOUND) {
-            log_message("consens token confirm: no token has the name %s", names->values[i]);
+            log_message("consens token confirm: no token has the name %s",
+                        names->values[i]);
         }
         code = outcome != CLI_OK ? outcome : code;
     }
@@ -289,7 +290,8 @@ static int confirm(struct remote *remote, const struct cli_arguments *names)
 
 enum subcommand { ADD, LS, RM, CONFIRM, ROOT, NEW, SUBCOMMANDS };
 
-static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "confirm", "root", "new"};
+static const char *const NAMES[SUBCOMMANDS] = {"add",     "ls",   "rm",
+                                               "confirm", "root", "new"};
 
 static bool has_rights(const struct token_rights *rights)
 {

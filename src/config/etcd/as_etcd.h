@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#define AS_ETCD_VERSION "3.6.14" // etcd/api/etcd.h says why
+#define AS_ETCD_VERSION "3.7.4" // etcd/api/etcd.h says why
 
 enum {
     AS_ETCD_LISTENERS_MAX = 16,

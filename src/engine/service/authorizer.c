@@ -1,6 +1,7 @@
 #include "engine/service/authorizer.h"
 
 #include "base/error.h"
+#include "engine/service/access/inherited_leases.h"
 #include "engine/service/access/rights.h"
 #include "engine/service/members/unavailability.h"
 #include "protocol/wire/branches.h"
@@ -375,8 +376,8 @@ static bool may_be_ahead(struct authorizer *authorizer, const struct request *re
 }
 
 /*
- * As in etcd, a credential counts for nothing while auth is off. A certificate still names its
- * account, so that `auth enable` does not end that caller's requests.
+ * As in etcd, a credential counts for nothing while auth is off. A certificate or a login still
+ * names its account, so that `auth enable` does not end that caller's requests.
  */
 static bool check_ignored(struct authorizer *authorizer,
                           struct requester *from,
@@ -388,16 +389,12 @@ static bool check_ignored(struct authorizer *authorizer,
         !check_anonymous(authorizer, from, request, attempt)) {
         return false;
     }
-    const struct account *account =
-        request->caller.kind == CREDENTIAL_NAME
-            ? kv_account_by_name(replica_state(authorizer->replica),
-                                 request->caller.credential)
-            : NULL;
-    if (account != NULL) {
-        callers_set_account(authorizer->callers, account, GENERATION_ANY,
-                            &from->identity);
-        request->command.user = account->user->id;
-        request->command.generation = GENERATION_ANY;
+    if ((request->caller.kind == CREDENTIAL_NAME ||
+         kv_has_early_login_key(replica_state(authorizer->replica))) &&
+        callers_find_account(authorizer->callers, &request->caller, &from->identity) !=
+            NULL) {
+        request->command.user = from->identity.user;
+        request->command.generation = from->identity.generation;
     }
     return true;
 }
@@ -549,6 +546,12 @@ bool authorizer_check(struct authorizer *authorizer,
             : callers_find(authorizer->callers, &request->caller, &from->identity);
     if (user != NULL) {
         return check_user(authorizer, from, request, user, attempt);
+    }
+    if (security == SERVICE_OPEN &&
+        inherited_leases_allow(authorizer->replica, request)) {
+        from->identity.is_inherited = true;
+        from->identity.visibility = SEES_REVISION;
+        return check_rights(authorizer, from, request, NULL, attempt);
     }
     if (is_login || security == SERVICE_OPEN) {
         return check_stranger(authorizer, from, request, attempt);

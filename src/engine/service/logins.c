@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/extremes.h"
+#include "base/level.h"
 #include "engine/kv/auth/accounts.h"
 #include "protocol/wire/auth_change.h"
 
@@ -138,8 +139,13 @@ void logins_refuse(struct logins *logins, struct login *login, enum cs_status st
 /* The line names only an account that exists: any other name may be a misplaced password. */
 static void deny(struct logins *logins, struct login *login, enum auth_verdict verdict)
 {
-    const struct account *account =
-        kv_account_by_name(replica_state(logins->replica), name_of(login));
+    const struct kv *kv = replica_state(logins->replica);
+    const struct account *account = kv_account_by_name(kv, name_of(login));
+    if (!kv_auth_is_enabled(kv) || kv_login_key(kv) == NULL) {
+        // After AUTH_NOT_ENABLED a client goes on without a credential.
+        bool is_secure = logins->settings->security == SERVICE_SECURE;
+        verdict = is_secure ? AUTH_BAD_PASSWORD : AUTH_NOT_ENABLED;
+    }
     const struct request request = {.command.op.number = OP_LOGIN,
                                     .caller.address =
                                         view_of(login->address, login->address_bytes)};
@@ -200,15 +206,34 @@ static struct cs_view hash_of(const struct logins *logins, const struct account 
     return is_usable ? account->hash : view_of(NULL, 0);
 }
 
+/*
+ * True if the login may get a token. Many of etcd's clients log in only once, so they get one even
+ * while auth is off, if their account exists. The native ports get the password with each request.
+ */
+static bool is_eligible(const struct logins *logins, const struct login *login)
+{
+    const struct kv *kv = replica_state(logins->replica);
+    return kv_auth_is_enabled(kv) ||
+           (login->from.identity.is_etcd && kv_level(kv) >= LEVEL_EARLY_LOGINS &&
+            logins->settings->security != SERVICE_SECURE &&
+            kv_account_by_name(kv, name_of(login)) != NULL);
+}
+
+static bool lacks_key(const struct logins *logins, const struct login *login)
+{
+    const struct kv *kv = replica_state(logins->replica);
+    bool has_key =
+        kv_auth_is_enabled(kv) ? kv_login_key(kv) != NULL : kv_has_early_login_key(kv);
+    return !has_key && is_eligible(logins, login);
+}
+
 /* Responds, or queues the login for the account's present hash. */
 static void judge(struct logins *logins, struct login *login)
 {
     const struct kv *kv = replica_state(logins->replica);
     const struct account *account = kv_account_by_name(kv, name_of(login));
-    if (!kv_auth_is_enabled(kv) || kv_login_key(kv) == NULL) {
-        // After AUTH_NOT_ENABLED a client goes on without a credential.
-        bool is_secure = logins->settings->security == SERVICE_SECURE;
-        deny(logins, login, is_secure ? AUTH_BAD_PASSWORD : AUTH_NOT_ENABLED);
+    if (!is_eligible(logins, login) || lacks_key(logins, login)) {
+        deny(logins, login, AUTH_NOT_ENABLED);
         return;
     }
     if (account != NULL && account->has_no_password) {
@@ -460,12 +485,6 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
 
 /* ---- a turn ---- */
 
-static bool lacks_key(const struct logins *logins)
-{
-    const struct kv *kv = replica_state(logins->replica);
-    return kv_auth_is_enabled(kv) && kv_login_key(kv) == NULL;
-}
-
 /*
  * etcd's clients log in before any call. During an outage, a node that knows no account says so,
  * which grants nothing and lets them go on to the status and local reads.
@@ -479,12 +498,13 @@ static bool needs_no_barrier(const struct logins *logins, const struct login *lo
 
 /*
  * Moves on the logins whose barrier has passed, and refuses those that lack a quorum for it. After
- * a restore or an import they also wait for a key to sign tokens, which this proposes.
+ * a restore or an import, and while auth is off, they may also wait for a key to sign tokens, which
+ * this proposes.
  */
 static void pass_barriers(struct logins *logins)
 {
     bool is_check = now_of(logins) >= logins->check_ms;
-    bool has_key = !lacks_key(logins);
+    bool wants_key = false;
     logins->check_ms = is_check ? now_of(logins) + CHECK_MS : logins->check_ms;
     // From the end, because the last login takes the place of one that leaves.
     for (uint32_t i = logins->queue->counts[LOGIN_BARRIER]; i-- > 0;) {
@@ -494,12 +514,14 @@ static void pass_barriers(struct logins *logins)
                      : CS_OK;
         if (refusal != CS_OK) {
             logins_refuse(logins, login, refusal);
-        } else if (has_key && (barrier_has_passed(logins->barrier, login->barrier_id) ||
-                               needs_no_barrier(logins, login))) {
+        } else if (lacks_key(logins, login)) {
+            wants_key = true;
+        } else if (barrier_has_passed(logins->barrier, login->barrier_id) ||
+                   needs_no_barrier(logins, login)) {
             login_queue_move(logins->queue, login, LOGIN_READY);
         }
     }
-    if (!has_key && now_of(logins) >= logins->key_retry_ms) {
+    if (wants_key && now_of(logins) >= logins->key_retry_ms) {
         logins->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
         propose(logins, REQUESTER_NODE,
                 (struct request){.timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS},
@@ -527,7 +549,8 @@ uint64_t logins_next_ms(const struct logins *logins)
     if (logins->count == 0) {
         return UINT64_MAX;
     }
-    if (logins->queue->counts[LOGIN_BARRIER] > 0 && !lacks_key(logins) &&
+    if (logins->queue->counts[LOGIN_BARRIER] > 0 &&
+        !lacks_key(logins, logins->queue->stages[LOGIN_BARRIER][0]) &&
         barrier_has_passed(logins->barrier,
                            logins->queue->stages[LOGIN_BARRIER][0]->barrier_id)) {
         return now_of(logins);

@@ -400,16 +400,47 @@ static void finish_status(struct etcd_call *call, const struct cluster_report *r
         errors[reply.n_errors++] = copy_text(call, view_of_text(alarm.text));
     }
     const struct cluster_member *own = find_member(report, call->header.member_id);
-    reply.islearner = own == NULL || own->is_learner;
+    // A stranger's header may lack the id.
+    reply.islearner = own != NULL ? own->is_learner : call->header.member_id != 0;
     call_reply(call, &reply.base);
 }
 
+/* Status needs no credential, but a token must be valid: its client would miss the sizes. */
+static void open_status(struct etcd_call *call, const struct etcd_caller *caller)
+{
+    const struct failure failure = call_read_credential(call, caller);
+    if (!failure_is(failure, FAILURE_NO_USER)) {
+        (void)call_pass(call, failure);
+    }
+}
+
+/* A client with a password may have a certificate that names no user. */
+static void
+take_status_caller(struct etcd_call *call, void *context, const struct response *response)
+{
+    if (response->result.status == CS_UNAUTHORIZED &&
+        call->credential.kind == CREDENTIAL_NAME) {
+        ask_report(call);
+    } else {
+        take_caller(call, context, response);
+    }
+}
+
+/* RabbitMQ's client asks for the leader before it logs in. */
 static void receive_status(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){.request = message, .finish = finish_status});
+    struct request permit = {.command.op.number = OP_PERMIT};
+    *(struct query *)call->state =
+        (struct query){.request = message, .finish = finish_status};
+    if (call->credential.kind == CREDENTIAL_NONE) {
+        ask_report(call);
+    } else {
+        (void)call_ask(call, &permit, take_status_caller, NULL);
+    }
 }
 
 const struct etcd_handler etcd_status_handler = {.state_bytes = sizeof(struct query),
+                                                 .open = open_status,
                                                  .receive = receive_status};
 
 /* ---- Alarm: NOSPACE shows that the node is full, and ends by itself ---- */

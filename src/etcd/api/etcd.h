@@ -20,9 +20,10 @@
 
 /*
  * The release of etcd whose behavior clients may rely on. They check only lower bounds: Go's client
- * 3.7 needs 3.6, kubeadm 3.5.24, kube-apiserver 3.5.13 for progress requests, and APISIX and
- * Patroni 3.4 for the paths under /v3. kube-apiserver finds RangeStream by calling it. Patroni
- * parses three plain numbers, so there is no suffix.
+ * with RejectOldCluster needs the minor release before its own, kubeadm 3.5.24, kube-apiserver
+ * 3.5.13 for progress requests, and APISIX and Patroni 3.4 for the paths under /v3. So this follows
+ * etcd's latest release, which the next client accepts too. kube-apiserver finds RangeStream by
+ * calling it. Patroni parses three plain numbers, so there is no suffix.
  */
 #define ETCD_VERSION         AS_ETCD_VERSION
 #define ETCD_CLUSTER_VERSION "3.6.0" // also the storage version

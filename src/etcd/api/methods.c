@@ -56,7 +56,7 @@ const struct etcd_method ETCD_METHODS[] = {
             member_change), .action = OP_MEMBER_REMOVE, .needs_root = true},
     {METHOD(CLUSTER "MemberPromote", "/cluster/member/promote", member_request,
             member_change), .action = OP_MEMBER_PROMOTE, .needs_root = true},
-    {METHOD(MAINTENANCE "Status", "/maintenance/status", empty, status)},
+    {METHOD(MAINTENANCE "Status", "/maintenance/status", empty, status), .is_public = true},
     {METHOD(MAINTENANCE "Alarm", "/maintenance/alarm", alarm_request, alarm)},
     {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment),
      .needs_root = true},

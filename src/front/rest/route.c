@@ -203,7 +203,8 @@ static bool find_token(struct cs_view path, struct route *route, struct refusal 
     size_t name_bytes = slash != NULL ? (size_t)(slash - name.data) : name.bytes;
     route->kind = ROUTE_TOKEN;
     route->allow = TOKEN_METHODS;
-    if (view_is_text(view_of(name.data + name_bytes, name.bytes - name_bytes), "/confirm")) {
+    if (view_is_text(view_of(name.data + name_bytes, name.bytes - name_bytes),
+                     "/confirm")) {
         route->operation = OP_TOKEN_CONFIRM;
         route->allow = POST_METHODS;
         name.bytes = name_bytes;

@@ -27,7 +27,8 @@ static bool check_name(struct exchange *exchange, struct cs_view name)
                       "the path must end in the name of a token, not in the token: GET "
                       "/-/whoami with a token tells its name");
     }
-    return user_check_key(exchange->route.operation, name, &error) || refuse_malformed(exchange, &error);
+    return user_check_key(exchange->route.operation, name, &error) ||
+           refuse_malformed(exchange, &error);
 }
 
 // A node without a secret has no server key; its service refuses the request, and says why.

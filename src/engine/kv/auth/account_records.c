@@ -25,13 +25,15 @@ static bool load_auth(struct accounts *accounts, struct cs_view fields)
     struct cs_view key = {0};
     if (accounts_exist(accounts) ||
         !kv_record_take_mixed(fields, words, AUTH_WORDS, &key) ||
-        words[AUTH_IS_ENABLED] > 1 || (key.bytes != 0 && key.bytes != LOGIN_KEY_BYTES)) {
+        words[AUTH_MODE] >= AUTH_MODES ||
+        (key.bytes != 0 && key.bytes != LOGIN_KEY_BYTES)) {
         return false;
     }
-    accounts->is_enabled = words[AUTH_IS_ENABLED] == 1;
+    accounts->is_enabled = words[AUTH_MODE] == AUTH_MODE_ON;
     accounts->revisions = words[AUTH_REVISIONS];
     accounts->has_key = key.bytes > 0;
-    if (accounts->has_key) {
+    if (accounts->has_key) { // a backup has only the mode
+        accounts->has_early_key = words[AUTH_MODE] == AUTH_MODE_EARLY_KEY;
         memcpy(accounts->key, key.data, LOGIN_KEY_BYTES);
     }
     return true;

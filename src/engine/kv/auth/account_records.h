@@ -8,7 +8,8 @@
 
 #include "engine/kv/auth/accounts.h"
 
-enum auth_word { AUTH_KIND, AUTH_IS_ENABLED, AUTH_REVISIONS, AUTH_WORDS };
+enum auth_word { AUTH_KIND, AUTH_MODE, AUTH_REVISIONS, AUTH_WORDS };
+enum auth_mode { AUTH_MODE_OFF, AUTH_MODE_ON, AUTH_MODE_EARLY_KEY, AUTH_MODES };
 enum role_word { ROLE_KIND, ROLE_COUNT, ROLE_WORDS };
 
 enum account_word {

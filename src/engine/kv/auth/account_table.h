@@ -48,6 +48,7 @@ struct accounts { // all zero: empty
     RB_HEAD(account_ids, stored_account) ids;
     bool is_enabled;
     bool has_key;
+    bool has_early_key; // kv_has_early_login_key()
     uint8_t key[LOGIN_KEY_BYTES];
     uint64_t revisions; // the auth revision minus 1
     uint64_t changes;   // kv_auth_changes()

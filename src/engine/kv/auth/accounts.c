@@ -60,6 +60,11 @@ const uint8_t *kv_login_key(const struct kv *kv)
     return kv->accounts.has_key ? kv->accounts.key : NULL;
 }
 
+bool kv_has_early_login_key(const struct kv *kv)
+{
+    return kv->accounts.has_early_key;
+}
+
 const struct account *kv_account_by_name(const struct kv *kv, struct cs_view name)
 {
     return (const struct account *)account_names_find(&kv->accounts.names, name);
@@ -425,13 +430,17 @@ struct cs_digest accounts_digest(const struct accounts *accounts)
 void accounts_forget_key(struct accounts *accounts)
 {
     accounts->has_key = false;
+    accounts->has_early_key = false;
 }
 
 /* ---- as records ---- */
 
 void accounts_save(const struct accounts *accounts, struct cs_buffer *out)
 {
-    const uint64_t words[AUTH_WORDS] = {KV_LATER_AUTH, accounts->is_enabled,
+    const uint64_t words[AUTH_WORDS] = {KV_LATER_AUTH,
+                                        accounts->is_enabled      ? AUTH_MODE_ON
+                                        : accounts->has_early_key ? AUTH_MODE_EARLY_KEY
+                                                                  : AUTH_MODE_OFF,
                                         accounts->revisions};
     if (!accounts_exist(accounts)) {
         return;

@@ -39,6 +39,8 @@ uint64_t kv_auth_revision(const struct kv *kv);
 uint64_t kv_auth_changes(const struct kv *kv);
 /* LOGIN_KEY_BYTES for signing login tokens. A restored or imported state has none yet. */
 const uint8_t *kv_login_key(const struct kv *kv);
+/* True if auth is off, and that key was drawn since. `auth enable` then keeps it (U10). */
+bool kv_has_early_login_key(const struct kv *kv);
 
 const struct account *kv_account_by_name(const struct kv *kv, struct cs_view name);
 const struct account *kv_account_by_id(const struct kv *kv, uint64_t id);

@@ -39,8 +39,26 @@ static enum auth_verdict enable(struct kv *kv, struct cs_view key)
     if (root == NULL || !root->user->is_admin) {
         return root == NULL ? AUTH_NO_ROOT_USER : AUTH_NO_ROOT_ROLE;
     }
-    enum auth_verdict verdict = set_key(&kv->accounts, key);
+    enum auth_verdict verdict =
+        kv->accounts.has_early_key ? AUTH_OK : set_key(&kv->accounts, key);
     kv->accounts.is_enabled = verdict == AUTH_OK;
+    kv->accounts.has_early_key = false;
+    return verdict;
+}
+
+/* Of the keys that several nodes propose, the first one counts. */
+static enum auth_verdict offer_key(struct kv *kv, struct cs_view key)
+{
+    struct accounts *accounts = &kv->accounts;
+    if (accounts->is_enabled) {
+        return accounts->has_key ? AUTH_OK : set_key(accounts, key);
+    }
+    if (kv->level < LEVEL_EARLY_LOGINS || accounts->has_early_key ||
+        !accounts_exist(accounts)) { // no snapshot would have the key
+        return AUTH_OK;
+    }
+    enum auth_verdict verdict = set_key(accounts, key);
+    accounts->has_early_key = verdict == AUTH_OK;
     return verdict;
 }
 
@@ -221,9 +239,7 @@ static enum auth_verdict apply(struct kv *kv, const struct auth_change *change)
     case AUTH_DISABLE:
         return disable(&kv->accounts);
     case AUTH_SET_KEY:
-        return kv->accounts.is_enabled && !kv->accounts.has_key
-                   ? set_key(&kv->accounts, change->secret)
-                   : AUTH_OK;
+        return offer_key(kv, change->secret);
     case AUTH_USER_ADD:
         return add_account(kv, change);
     case AUTH_ROLE_ADD:

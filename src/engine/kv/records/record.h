@@ -24,7 +24,7 @@
  *   MARK    2^16 + 2; the compaction mark
  *   URL     2^16 + 3; bytes of the node's name; name; URL
  *   MEMBER  2^16 + 4; etcd's cluster id, or 0; an entry (protocol/wire/member_entry.h), if any
- *   AUTH    2^16 + 5; 1 if auth is enabled; the auth revision minus 1; the login key, or nothing
+ *   AUTH    2^16 + 5; enum auth_mode; the auth revision minus 1; the login key, or nothing
  *   ROLE    2^16 + 6; number of permissions; name; then for each: type (1), key, end
  *   ACCOUNT 2^16 + 7; id, generation, 1 for no_password, number of roles; name; hash; roles
  *           In these two, each text has its length (4) before it, and a zero byte after it.

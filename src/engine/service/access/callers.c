@@ -47,26 +47,23 @@ void callers_set_roots(struct callers *callers,
     callers->root_count = count;
 }
 
-void callers_set_account(const struct callers *callers,
-                         const struct account *account,
-                         uint32_t generation,
-                         struct identity *identity)
+static void set_account(const struct callers *callers,
+                        const struct account *account,
+                        uint32_t generation,
+                        struct identity *identity)
 {
     identity->user = account->user->id;
     identity->generation = generation;
     identity->checked = (uint32_t)callers_generation(callers);
 }
 
-static const struct user *find_account(struct callers *callers,
-                                       const struct caller *caller,
-                                       struct identity *out_identity)
+const struct user *callers_find_account(struct callers *callers,
+                                        const struct caller *caller,
+                                        struct identity *out_identity)
 {
     const struct kv *kv = replica_state(callers->replica);
     const struct account *account = NULL;
     uint32_t generation = GENERATION_ANY;
-    if (!kv_auth_is_enabled(kv)) {
-        return NULL;
-    }
     const uint32_t signer =
         caller_has_login(caller)
             ? login_tokens_find_signer(&callers->logins, caller->credential)
@@ -85,7 +82,7 @@ static const struct user *find_account(struct callers *callers,
     if (account == NULL) {
         return NULL;
     }
-    callers_set_account(callers, account, generation, out_identity);
+    set_account(callers, account, generation, out_identity);
     out_identity->signer = signer;
     return account->user;
 }
@@ -127,8 +124,8 @@ const struct user *callers_find(struct callers *callers,
     if (user != NULL && user->is_suspended) {
         return NULL;
     }
-    if (user == NULL && (caller->kind == CREDENTIAL_NAME || caller_has_login(caller))) {
-        user = find_account(callers, caller, out_identity);
+    if (user == NULL && kv_auth_is_enabled(replica_state(callers->replica))) {
+        user = callers_find_account(callers, caller, out_identity);
     }
     if (user != NULL) {
         out_identity->user = user->id;
@@ -175,7 +172,7 @@ static bool is_account_revoked(const struct callers *callers,
 {
     const struct kv *kv = replica_state(callers->replica);
     if (!kv_auth_is_enabled(kv)) {
-        return callers->settings->security != SERVICE_OPEN;
+        return callers->settings->security == SERVICE_SECURE;
     }
     const struct account *account = kv_account_by_id(kv, identity->user);
     if (account == NULL || identity->generation == GENERATION_ANY) {

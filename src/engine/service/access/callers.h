@@ -27,11 +27,13 @@ struct identity {        // stays with a request or a watch until it ends
     bool is_etcd : 1;    // the request has that option
     bool awaits_leader : 1; // without a quorum the request waits, up to its deadline
     bool is_node : 1; // the service has made the request, so nobody gets the response
+    bool is_inherited : 1; // it renews a lease from etcd with a token of etcd (U17)
 };
 
 static inline bool identity_is_anonymous(const struct identity *identity)
 {
-    return identity->user == 0 && identity->root == 0 && !identity->is_node;
+    return identity->user == 0 && identity->root == 0 && !identity->is_node &&
+           !identity->is_inherited;
 }
 
 enum denial_kind { // for /-/metrics
@@ -69,11 +71,13 @@ static inline bool caller_has_login(const struct caller *caller)
     return caller->kind == CREDENTIAL_LOGIN || caller->kind == CREDENTIAL_KEPT_LOGIN;
 }
 
-/* Makes the identity that of the account, whose rights suffice in the present state. */
-void callers_set_account(const struct callers *callers,
-                         const struct account *account,
-                         uint32_t generation,
-                         struct identity *identity);
+/*
+ * The account that a certificate or a valid login names, even while auth is off; else NULL. It adds
+ * that account to the identity, with rights that suffice in the present state.
+ */
+const struct user *callers_find_account(struct callers *callers,
+                                        const struct caller *caller,
+                                        struct identity *out_identity);
 /* True if the credential is that of a suspended user (U16), on a node that has a secret. */
 bool callers_is_suspended(const struct callers *callers, const struct caller *caller);
 /*

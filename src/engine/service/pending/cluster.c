@@ -161,9 +161,9 @@ void cluster_write_report(const struct replica *replica,
     const struct kv *kv = replica_state(replica);
     struct cluster_report report = {.problems = find_problems(replica, serves_etcd)};
     list_members(replica, visibility, &report);
+    const char *leader = replica_leader_name(replica);
+    report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
     if (visibility != SEES_NOTHING) {
-        const char *leader = replica_leader_name(replica);
-        report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
         report.state_bytes_max = replica_state_limit(replica).bytes_max;
         report.is_full = reports_full(replica) || replica_lacks_room(replica);
         report.compaction_mark = kv_compaction_mark(kv);
