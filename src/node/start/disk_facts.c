@@ -9,6 +9,7 @@
 #include "engine/wal/small_files.h"
 #include "node/datadir/notes.h"
 #include "node/start/directory.h"
+#include "node/start/last_directory.h"
 #include "node/start/nearby_data.h"
 
 #include <errno.h>
@@ -160,6 +161,8 @@ enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *o
     const char *etcd = nearby_data_find_etcd(settings);
     facts[FILES_RENAMED] = find_renamed(found);
     facts[FILES_IN_ETCD] = etcd != NULL;
+    facts[FILES_ELSEWHERE] = (facts[DISK_NODE] || !facts[FILES_RENAMED]) &&
+                             last_directory_has_data(settings, &found->detail);
     if (etcd != NULL) {
         (void)error_set(&found->detail, "%s", etcd);
     }

@@ -12,6 +12,7 @@
 #include "node/run/halt_messages.h"
 #include "node/start/boot.h"
 #include "node/start/directory.h"
+#include "node/start/last_directory.h"
 #include "node/start/order.h"
 #include "node/start/probe.h"
 #include "node/start/recover.h"
@@ -175,6 +176,8 @@ enum engine_exit starting_look(struct starting *starting,
     }
     if (starting_has(starting, WAS_STAGED)) {
         peer_facts_take_settings(&found->peer_facts, &starting->staged);
+    } else if (code == ENGINE_EXIT_OK) {
+        last_directory_record(settings);
     }
     return code;
 }

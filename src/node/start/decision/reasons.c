@@ -98,6 +98,8 @@ static const struct {
     "{detail}, but {node} would begin empty in {directory}. To keep the data, give this "
     "node that name: set CONSENS_NODE={former}, or write {former}=HOST in "
     "CONSENS_NODES. Otherwise move the data elsewhere"},
+[WHY_ELSEWHERE] = {ENGINE_EXIT_DAMAGED,
+    "{node} would serve an empty store from {directory}, but {detail}"},
 [WHY_REJOIN_UNREADABLE] = {ENGINE_EXIT_DAMAGED,
     "server/rejoin cannot tell to which cluster the data directory {directory} "
     "belonged: its superblock is damaged, or of a later release. Move it aside, and "

@@ -56,6 +56,7 @@ enum start_reason {
     WHY_IN_NATIVE,
     WHY_IN_ETCD,
     WHY_RENAMED,
+    WHY_ELSEWHERE,
     WHY_REJOIN_UNREADABLE,
     WHY_REMOVED,
     WHY_HALTED,

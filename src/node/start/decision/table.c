@@ -68,6 +68,7 @@ static const struct row TABLE[] = {
     // A new directory beside existing data would look to clients as if all keys were deleted.
     {IF(-DISK_NODE, -SET_URL, FILES_IN_ETCD), REFUSE(IN_ETCD)},
     {IF(-DISK_NODE, -SET_URL, FILES_RENAMED), REFUSE(RENAMED)},
+    {IF(-SET_JOIN, -SET_URL, -SET_WAITS, FILES_ELSEWHERE), REFUSE(ELSEWHERE)},
     // A removed member returns only empty, and only to the cluster that its old files name.
     {IF(-SET_REJOIN)},
     {IF(-DISK_REMOVED, -WAS_DROPPED)},
