@@ -170,7 +170,7 @@ static void a_stale_only_voter_that_goes_on_is_adopted(void **state)
     rig.recovered.config.is_joining = 1;
     rig.settings.incarnation.low++;
     paxos_rig_start(&rig);
-    paxos_rig_wait(&rig, 2 * MEMBER_SILENT_MS);
+    paxos_rig_wait(&rig, (uint64_t)2 * MEMBER_SILENT_MS);
     assert_int_equal(paxos_config_of(rig.core)->is_joining, 0);
     assert_int_equal(paxos_config_of(rig.core)->is_adopted, 1);
 }
