@@ -62,6 +62,7 @@ static void init_writes_a_secure_cluster(void **state)
             "[2001:db8::4]:5000", "--data", "/var/lib/x y");
     assert_int_equal(run.code, 0);
     assert_non_null(strstr(run.out, "consens server --config consens.cfg --node n4"));
+    assert_non_null(strstr(run.out, "consens bootstrap --config consens.cfg\n"));
     assert_non_null(strstr(run.out, " https://moving.test:4000/web/k "));
     assert_int_equal(load("./consens.cfg"), 0);
     assert_int_equal(settings_security(&settings), SETTINGS_SECURE);

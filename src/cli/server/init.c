@@ -230,6 +230,9 @@ static void print_next_steps(const struct plan *plan)
     }
     char url[ADDRESS_NAMED_TEXT_BYTES];
     address_format("https://", &plan->addresses[0], url, sizeof url);
+    (void)printf("Found the cluster, once:\n"
+                 "    %s bootstrap --config " CONFIG_FILE "\n",
+                 hints_program(stdout));
     (void)printf("Then create a token, and use it:\n"
                  "    TOKEN=$(%s token add web --write web/ --config " CONFIG_FILE ")\n"
                  "    curl --cacert ca.pem --oauth2-bearer $TOKEN -XPUT %s/web/k -d v\n"
