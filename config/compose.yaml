@@ -17,11 +17,8 @@ x-container: &container
 x-environment: &environment
   CONSENS_NODES: n1,n2,n3
   CONSENS_SECRET: /secret/secret
-  CONSENS_JOIN: "1" # a node that has lost its volume copies the data from the others
   CONSENS_LIMITS_MEMORY: 20% # of the machine; remove it if you give each node a mem_limit
   TMPDIR: /backups # for backups to stdout; a tmpfs would count as memory
-  CONSENS_RESTORE: # these two come from your shell, for one `up`
-  CONSENS_RECOVER:
 
 x-node: &node
   <<: *container
@@ -33,13 +30,14 @@ x-node: &node
       condition: service_completed_successfully
 
 services:
-  # Writes the secret if there is none, and ca.pem, which clients may mount.
+  # Writes the secret if there is none, and ca.pem, which clients may mount. Only with a new secret does
+  # it order n1 to found the cluster, so nodes that have lost their volumes wait.
   init:
     <<: *container
-    command: [init, --secret, /secret/secret, --ca, /ca/ca.pem]
+    command: [init, --secret, /secret/secret, --ca, /ca/ca.pem, --bootstrap, /data]
     healthcheck:
       disable: true
-    volumes: ["secret:/secret", "ca:/ca"]
+    volumes: ["secret:/secret", "ca:/ca", "n1:/data"]
 
   n1:
     <<: *node

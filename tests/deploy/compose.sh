@@ -30,11 +30,11 @@ cut_power
 serves 'the nodes return after a power cut' later
 must 'a lost volume is replaced' "$before; docker compose down; docker volume rm consens_n1; docker compose up -d --wait"
 serves 'with the data' later
-must 'the backup on the volume is lost' 'rm /var/lib/docker/volumes/consens_backups/_data/keys.snapshot'
-follow $manual 'compose cp'
-must "the manual's restore" "$before; $(block $manual 'volume rm' | sed '$i docker compose logs')"
-is 'does not warn of an empty cluster' '' "$(grep formed_anew <<<"$output")"
-serves 'and brings back the keys and tokens of the backup' hello
+must 'without all volumes, the nodes wait' "$before; $(block $manual 'volume rm' | sed '$d')
+    for port in 3001 3002 3003; do soon ask \$port/-/live; done; ! docker compose exec -T n1 consens ready --wait 15s"
+follow $manual 'volume rm'
+follow $manual 'token confirm'
+serves 'the restore brings back the keys and tokens of the backup' hello
 must 'the nodes stop' "$before; docker compose stop &>/dev/null; docker ps -aq | xargs docker inspect -f '{{.State.ExitCode}}'"
 is 'with 0' 0 "$(sort -u <<<"$output")"
 
@@ -42,5 +42,5 @@ before='cd tree'
 follow $manual 'docker run' 'docker stop consens'
 like 'one container keeps its first put' '^mydata' "$output"
 like "on a directory of root, it names its user's ID" 'user ID 65532' \
-    "$(inside 'mkdir dir; docker run --network none -e CONSENS_INSECURE=1 -v ./dir:/data consens')"
+    "$(inside 'mkdir dir; docker run --network none -e CONSENS_TRIAL=1 -v ./dir:/data consens')"
 is_unharmed

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """compose.py WORK: stands in for Docker Compose with config/compose.yaml, and the image in WORK/image.
 
-It answers each line of stdin with a line: `up [VARIABLE=VALUE...]` as `up -d --wait`, `kill SERVICE`, `down`. Volumes are
-in WORK/volumes. WORK/SERVICE.exec is a script that runs a command in the service's container. Nothing is restarted.
+It answers each line of stdin with a line: `start` as `up -d`, `up` as `up -d --wait`, `kill SERVICE`, `down`, and
+`use IMAGE FILE` for another image and compose file. Volumes are in WORK/volumes. WORK/SERVICE.exec is a script that runs a
+command in the service's container. Nothing is restarted.
 """
 import pathlib
 import shlex
@@ -16,9 +17,14 @@ from runtime import CONFIG, Container, Image, Network, Sandbox
 
 WORK = pathlib.Path(sys.argv[1])
 HEALTHY_MAX_S = 90
-image, network = Image(WORK / "image"), Network(WORK)
-services = yaml.safe_load((CONFIG / "compose.yaml").read_text())["services"]
-running = {}  # by service: its sandbox, its container and its environment
+network = Network(WORK)
+running = {}  # by service: its sandbox and its container
+
+
+def use(files, compose_file):
+    global image, services
+    image, services = Image(WORK / files), yaml.safe_load((WORK / compose_file).read_text())["services"]
+    return "used"
 
 
 def mount(text):
@@ -30,49 +36,55 @@ def mount(text):
 
 
 def announce():
-    network.publish((sandbox.address, name) for name, (sandbox, _, _) in running.items())
-    network.forward({(host, outer): [(sandbox.address, inner)] for name, (sandbox, _, _) in running.items()
+    network.publish((sandbox.address, name) for name, (sandbox, _) in running.items())
+    network.forward({(host, outer): [(sandbox.address, inner)] for name, (sandbox, _) in running.items()
                      for host, outer, inner in (each.split(":") for each in services[name].get("ports", []))})
 
 
 def remove(name, end):
-    sandbox, container, _ = running.pop(name)
+    sandbox, container = running.pop(name)
     code = end(container)
     sandbox.close()
     announce()
     return code
 
 
-def start(name, shell):
+def launch(name):
     service = services[name]
-    environment = {key: shell.get(key) if value is None else value for key, value in service.get("environment", {}).items()
-                   if value is not None or key in shell}
-    if name in running and running[name][2] != environment:
-        remove(name, lambda container: container.stop(30))
     if name not in running:
         sandbox = Sandbox(network, service.get("hostname", "0123456789ab"))
         mounts = [mount(each) for each in service["volumes"]]
-        container = Container(sandbox, image, WORK / f"node-{name}.log", service.get("command"), environment, mounts)
-        running[name] = sandbox, container, environment
+        environment = {key: value for key, value in service.get("environment", {}).items() if value is not None}
+        running[name] = sandbox, Container(sandbox, image, WORK / f"node-{name}.log", service.get("command"), environment, mounts)
         announce()
 
 
-def up(*variables):
-    shell = dict(each.split("=", 1) for each in variables)
+def start():
     first = {name for service in services.values() for name in service.get("depends_on", [])}
     for name in first:
-        start(name, shell)
+        launch(name)
         if remove(name, lambda container: container.process.wait(30)) != 0:
             return f"{name} failed"
     for name in sorted(services.keys() - first):
-        start(name, shell)
+        launch(name)
+    for name, (_, container) in running.items():
+        while (entry := container.entry()) is None:
+            if container.process.poll() is not None:
+                return f"{name} has ended"
+            time.sleep(0.02)
+        (WORK / f"{name}.exec").write_text(f'exec {shlex.join(entry)} "$@"\n')
+    return "started"
+
+
+def up():
+    if (result := start()) != "started":
+        return result
     deadline = time.monotonic() + HEALTHY_MAX_S
-    for name, (_, container, _) in running.items():
+    for name, (_, container) in running.items():
         while (health := container.execute(*image.health_check))[0] != 0:
             if container.process.poll() is not None or time.monotonic() > deadline:
                 return f"{name} is unhealthy: {health}"
             time.sleep(0.1)
-        (WORK / f"{name}.exec").write_text(f'exec {shlex.join(container.entry())} "$@"\n')
     return "healthy"
 
 
@@ -84,6 +96,7 @@ def down():
     return max(remove(name, lambda container: container.stop(30)) for name in list(running))
 
 
+use("image", CONFIG / "compose.yaml")
 for line in sys.stdin:
     verb, *words = line.split()
-    print({"up": up, "kill": kill, "down": down}[verb](*words), flush=True)
+    print({"use": use, "start": start, "up": up, "kill": kill, "down": down}[verb](*words), flush=True)

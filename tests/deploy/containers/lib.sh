@@ -8,6 +8,12 @@ mount -t tmpfs tmpfs /run # it hides the sockets of this machine's daemons
 
 assemble() { "$source_root/config/image.sh" "$consens" "$1"; } # DIRECTORY
 
+# Leaves the files of 0.10.0 in earlier/config, and those of its image in DIRECTORY.
+assemble_earlier() { # DIRECTORY
+    mkdir earlier && git -C "$source_root" archive f8d4873 config | tar -xC earlier &&
+        "$source_root/config/image.sh" "$("$source_root/tests/released/build.sh" f8d4873)" "$1"
+}
+
 block() { "$source_root/tests/tools/block.sh" "$manual" "$1"; } # TEXT
 
 # follow TEXT: runs that block in this shell, and checks that each line succeeds. The output stays in $work/output.

@@ -30,7 +30,8 @@ consens() { "$consens" "$@"; }
 inside() { bash "$work/$1.exec" consens "${@:2}"; } # SERVICE, ARGUMENT...
 docker() {
     case $* in
-    'compose up -d --wait') order up ${CONSENS_RESTORE:+"CONSENS_RESTORE=$CONSENS_RESTORE"} | tee /dev/stderr | grep -qx healthy ;;
+    'compose up -d --wait') order up | tee /dev/stderr | grep -qx healthy ;;
+    'compose up -d') order start | tee /dev/stderr | grep -qx started ;;
     'compose down') [ "$(order down)" = 0 ] ;;
     'compose exec -T '*) inside "$4" "${@:6}" ;;
     'compose exec '*) inside "$3" "${@:5}" ;;
@@ -74,17 +75,38 @@ finish_counting
 follow 'snapshot save -'
 like 'the backup on the host is whole' 'keys' "$(consens snapshot verify keys.snapshot)"
 inside n1 put app/greeting later >/dev/null
+is 'the first start has used up its order' '' "$(find volumes -name bootstrap)"
+order down >/dev/null
+rm -r volumes/n?
+order start >/dev/null
+probes() { for port in 3001 3002 3003; do code --cacert ca.pem "https://localhost:$port/-/$1"; done | tr -d '\n'; }
+are_live() { [ "$(probes live)" = 200200200 ]; }
+until_true 30 are_live
+like 'without all volumes, the nodes wait' 'is not ready' "$(inside n1 ready --wait 3s 2>&1)"
+is 'they are live, and none is ready' '200200200 503503503' "$(probes live) $(probes ready)"
 follow 'volume rm'
+is 'after the restore, a token is suspended' 401 "$(code --cacert ca.pem --oauth2-bearer "$TOKEN" https://localhost:3001/app/greeting)"
+follow 'token confirm'
 is 'the restored cluster has the keys and the tokens of the backup' hello \
     "$(insist --cacert ca.pem --oauth2-bearer "$TOKEN" https://localhost:3003/app/greeting)"
 
 inside n1 put app/greeting newest >/dev/null
 is 'n2 has the last write' newest "$(inside n2 get app/greeting --endpoints tcp://n2:23000)"
-cluster_id=$(inside n2 status --json | jq -r .cluster_id)
 order down >/dev/null
 rm -r volumes/n1 volumes/n3
-is 'one volume is enough to recover' healthy "$(order up "CONSENS_RECOVER=n2:$cluster_id")"
+follow '--from-node n2'
+is 'one volume is enough to recover' healthy "$(order up)"
 is 'with its data' newest "$(inside n3 get app/greeting)"
+order down >/dev/null
+
+rm -r volumes
+assemble_earlier earlier-image
+order use earlier-image earlier/config/compose.yaml >/dev/null
+is '0.10.0 starts' 'healthy created' "$(order up) $(inside n1 put mykey earlier)"
+order down >/dev/null
+order use image "$source_root/config/compose.yaml" >/dev/null
+is 'an upgrade needs no further step' 'healthy earlier' "$(order up) $(inside n2 get mykey)"
+is 'and leaves no order' '' "$(find volumes -name bootstrap)"
 order down >/dev/null
 
 # One container, as `docker run` starts it: with a new host name each time.
@@ -101,8 +123,13 @@ is 'without a secret the image does not serve' 2 $?
 like 'and names one way' CONSENS_SECRET "$refusal"
 like 'and the other' CONSENS_INSECURE=1 "$refusal"
 ports=(3000)
+is_live() { [ "$(code "$(url 0)/-/live")" = 200 ]; }
+log_name=single spawn_node 0 run 0a1b2c CONSENS_INSECURE=1
+until_true 30 is_live
+like 'an insecure container is no trial node' 'consens bootstrap' "$(consens ready --wait 2s 2>&1)"
+kill "${pids[0]}" && wait "${pids[0]}"
 for host in 0a1b2c 3d4e5f; do
-    log_name=single spawn_node 0 run $host CONSENS_INSECURE=1
+    log_name=single spawn_node 0 run $host "$(block 'docker run' | grep -oP ' -e \K\S+')"
     until_true 30 is_ready 0
     visits=$(insist -XPOST "$(url 0)/visits?incr=1")
     kill "${pids[0]}" && wait "${pids[0]}"
