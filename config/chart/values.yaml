@@ -98,14 +98,10 @@ backup:
 #    persistentVolumeClaim:
 #      claimName: backups
 
-# A backup on backup.volume from which to found the cluster, if all volumes are empty.
-restore: ""
-
-# true: empty pods never found an empty cluster. Set it once the cluster exists.
-joinOnly: false
-
-# NODE:CLUSTER_ID:, to continue with that node's data after the loss of most volumes.
-recover: ""
+# An installation founds an empty cluster if it generates the secret. To found one with another
+# secret, or with `insecure`, pass `--set bootstrap=true` to `helm install`. Never keep it in a
+# file: after the loss of all volumes, the next deployment would serve an empty store.
+bootstrap: false
 
 # true accepts volumes that are file copies of the originals.
 adopt: false

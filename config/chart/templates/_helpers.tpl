@@ -136,9 +136,9 @@ labels:
 annotations: {{- toYaml .Values.jobs.podAnnotations | nindent 2 }}
 {{- end }}
 
-{{/* The values that take effect only when all pods restart together. */}}
+{{/* The value `adopt` takes effect only when all pods restart together. */}}
 {{- define "consens.rescue" -}}
-{{ .Values.recover }}{{ if .Values.adopt }} adopt{{ end }}
+{{ if .Values.adopt }} adopt{{ end }}
 {{- end }}
 
 {{/* `member keep` with the names of all replicas, as the beginning of a list of arguments. */}}

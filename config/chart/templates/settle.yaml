@@ -1,6 +1,6 @@
 {{- /*
-Afterwards the members and the tokens are made to match the values. The upgrade that sets `recover`
-or `adopt` skips this job: the cluster is down until its pods are restarted.
+Afterwards the members and the tokens are made to match the values. The upgrade that sets `adopt`
+skips this job: the cluster is down until its pods are restarted.
 */ -}}
 {{- $rescue := include "consens.rescue" . -}}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "consens.name" .) -}}

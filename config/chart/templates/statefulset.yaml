@@ -6,9 +6,6 @@
 {{- $_ := set $env "CONSENS_HTTP_NAMES" (concat $names .Values.service.names | join " ") -}}
 {{- $any := get .Values.env "CONSENS_HTTP" | toString | hasPrefix "[" | ternary "[::]" "0.0.0.0" -}}
 {{- if .Values.etcd }}{{ $_ := set $env "CONSENS_ETCD" (print $any ":2379") }}{{ end -}}
-{{- with .Values.restore }}{{ $_ := set $env "CONSENS_RESTORE" (print "/backups/" (trimPrefix "/backups/" .)) }}{{ end -}}
-{{- with .Values.recover }}{{ $_ := set $env "CONSENS_RECOVER" . }}{{ end -}}
-{{- if .Values.joinOnly }}{{ $_ := set $env "CONSENS_JOIN" "only" }}{{ end -}}
 {{- if .Values.adopt }}{{ $_ := set $env "CONSENS_ADOPT" "1" }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -93,18 +90,9 @@ spec:
             - name: data
               mountPath: /data
             {{- include "consens.mounts" . | nindent 12 }}
-            {{- if .Values.restore }}
-            - name: backups
-              mountPath: /backups
-              readOnly: true
-            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         {{- include "consens.volumes" . | nindent 8 }}
-        {{- if .Values.restore }}
-        - name: backups
-          {{- toYaml .Values.backup.volume | nindent 10 }}
-        {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - apiVersion: v1

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # helm.sh [PART...]: the chart under real Helm and Kubernetes' real control plane, with kubelet.py for the rest. The parts are
 # `files` (the chart and the compose file are valid), `guard` (upgrades while a pod is down), `life` (upgrades, resizing and faults
-# under a checked load) and `rescue` (a rollback, one node, recovery, a restore).
-# The commands are those of config/docs/containers.md. It needs root.
+# under a checked load) and `rescue` (a rollback, one node, recovery, the loss of all volumes, a restore).
+# `released` runs alone: it begins with the chart of 0.10.0. The commands are those of config/docs/containers.md. It needs root.
 if [ -z "${IS_ISOLATED:-}" ]; then
     cd "$(dirname "$0")/../../.." && tests/deploy/kubernetes/tools.sh kube-apiserver kubectl helm docker-compose || exit 1
     IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 1800 bash tests/deploy/containers/helm.sh "$@"
@@ -83,7 +83,7 @@ settles() { # WHAT, COUNT: that many pods are ready, and they are the members, a
     wanted="$(seq -f consens-%g=voter -s ' ' 0 $(($2 - 1))) /$(printf ' True%.0s' $(seq "$2"))"
     until_true 120 has_state "$wanted"
     is "$1 (at $SECONDS s)" "$wanted" "$(state)"
-    [ "$failed" = 0 ] || { tail -n 5 exits pods/*-{settle,shrink,needs}-*.log; exit 1; }
+    [ "$failed" = 0 ] || { tail -n 5 exits pods/*-{bootstrap,settle,shrink,needs}-*.log; exit 1; }
 }
 # The service notices a stopped pod late, and the load gives up on a connection after 2 s.
 serves_throughout() { counts_on "$1" && below "$1: no outage, in ms" 5000 "$longest_ms"; }
@@ -98,7 +98,7 @@ install_chart() {
     follow 'create configmap' || { tail pods/*.log; exit 1; }
     settles 'helm install gives three voters under the restricted policy' 3
     is 'on three machines' 3 "$(pods .spec.nodeName | tr ' ' '\n' | sort -u | wc -l)"
-    is 'with one command line and environment' 1 "$(kubectl get pods -o json | jq '[.items[].spec.containers[0] | [.args, .env]] | unique | length')"
+    is 'with one command line and environment' 1 "$(kubectl get pods -l app.kubernetes.io/component=node -o json | jq '[.items[].spec.containers[0] | [.args, .env]] | unique | length')"
     is 'and no warning' '[]' "$(inside 1 status --json | jq -c .warnings)"
     kubectl get secret consens-token-app -o jsonpath='{.data.token}' | base64 -d >app.token
     is 'the declared token writes through the service' created "$(client app/greeting -XPUT -d hello)"
@@ -120,10 +120,15 @@ part_files() {
         "$(awk '/^(appV|v)ersion:/ { print $2 }' config/chart/Chart.yaml | uniq)"
     local wrong
     for wrong in replica=3 replicas=2 replicas=9 antiAffinity=hard tokens.root.admin=true 'tokens.app.writes={a}' \
-        env.CONSENS_INSECURE=1 persistence.size=8 recover=consens-0; do
+        env.CONSENS_INSECURE=1 env.CONSENS_TRIAL=1 persistence.size=8; do
         like "the schema refuses $wrong" "don't meet the specifications" "$(render --set "$wrong")"
     done
-    like 'a backup needs a volume' 'need backup.volume' "$(render --set backup.enabled=true)"
+    like 'a backup needs a volume' 'needs backup.volume' "$(render --set backup.enabled=true)"
+    like 'a restore by a value names the command' 'consens bootstrap --from' "$(render --set restore=keys.snapshot)"
+    orders() { render "$@" | grep -c 'args: .bootstrap'; }
+    is 'only an installation with a new secret, or with the value, founds a cluster' '1 1 0 0 0' \
+        "$(orders) $(orders --set existingSecret=own,bootstrap=true) $(orders --set existingSecret=own) $(orders --set insecure=true) $(
+            orders --is-upgrade --set bootstrap=true)"
     like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24"' "$(render -f values.yaml --set backup.keep=3)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
     like "etcd's port listens on IPv6 if HTTP does" '"\[::\]:2379"' "$(render --set-string 'env.CONSENS_HTTP=[::]:3000' --set etcd=true)"
@@ -222,6 +227,17 @@ go_back() {
     is 'a copy of the backup job rolls back' hello "$(client app/greeting)"
 }
 
+probes() { # PATH: the status of each pod's response
+    local address
+    for address in $(pods .status.podIP); do curl -sk -m 2 -o /dev/null -w '%{http_code} ' "https://$address:3000/-/$1"; done
+}
+are_live() { [ "$(probes live)" = '200 200 200 ' ] || ! sleep 1; }
+all_wait() { # WHAT
+    until_true 120 are_live
+    like "$1, the pods wait" 'is not ready' "$(inside 0 ready --wait 15s 2>&1)"
+    is 'they are live, and none is ready' '200 200 200 503 503 503 ' "$(probes live)$(probes ready)"
+}
+
 part_rescue() {
     [ -e stop ] || {
         upgrade --set replicas=5
@@ -246,23 +262,58 @@ part_rescue() {
     go_back
     client app/greeting -XPUT -d newer >/dev/null
     lose_volume 0 2
-    until_true 120 grep -qE 'consens-1:[-0-9a-f]{8,}' node-pod-1.log
-    IFS=: read -r NODE CLUSTER_ID < <(grep -oE 'consens-1:[-0-9a-f]{8,}' node-pod-1.log)
-    like 'after the loss of two volumes, the third node logs how to recover' consens-1:. "$NODE:$CLUSTER_ID"
-    follow 'recover='
-    settles 'that value gives three voters' 3
+    until_true 120 are_live
+    follow '--from-node consens-1'
+    settles 'after the loss of two volumes, a recovery gives three voters' 3
     is 'with the last write' newer "$(client app/greeting)"
-    upgrade --set "recover=$NODE:$CLUSTER_ID:,tokens.app.read={other},tokens.app.partial=true"
-    is 'while it is left in place, the rights of a token can change' 'not found' "$(client other)"
+    upgrade --set "recover=consens-1:0:,joinOnly=true,tokens.app.read={other},tokens.app.partial=true"
+    is 'values of earlier releases fail no upgrade, and the rights of a token can change' 'not found' "$(client other)"
     upgrade --set podSecurityContext.runAsUser=1234
-    settles 'it can be removed, and the user ID can change' 3
+    settles 'the user ID can change' 3
 
-    follow "restore=\$FILE"
+    lose_volume 0 1 2
+    all_wait 'without all volumes'
+    helm rollback consens 1 --no-hooks >/dev/null
+    kubectl wait job/consens-bootstrap --for=condition=Complete --timeout=60s >/dev/null
+    is "a rollback to the installation runs its job again" 0 $?
+    kubectl delete pod -l app.kubernetes.io/component=node >/dev/null
+    all_wait 'even so'
+    follow 'with_backups bootstrap'
     settles 'a restore gives three voters' 3
     is 'with the backup, the same secret and the same token' hello "$(client app/greeting)"
     is 'and no warning' '[]' "$(inside 0 status --json | jq -c .warnings)"
+
+    helm uninstall consens --wait >/dev/null
+    kubectl delete pvc -l app.kubernetes.io/instance=consens >/dev/null
+    helm install consens config/chart -f values.yaml --no-hooks >/dev/null
+    all_wait 'in a new installation with the old secret'
+    is 'which has no order' '' "$(kubectl get jobs -o name)"
+    helm uninstall consens --wait >/dev/null
+    helm install consens config/chart -f values.yaml --set bootstrap=true --wait >/dev/null
+    settles 'with the value, it founds a cluster' 3
+    is 'which is empty' 'not found' "$(client app/greeting)"
+}
+
+part_released() {
+    start_kubernetes
+    assemble_earlier images/0.10.0
+    helm install consens earlier/config/chart -f values.yaml --wait >/dev/null
+    echo 'joinOnly: true' >>values.yaml
+    helm upgrade consens earlier/config/chart -f values.yaml --wait >/dev/null
+    settles '0.10.0 has three voters' 3
+    inside 0 ca >ca.pem
+    kubectl get secret consens-token-app -o jsonpath='{.data.token}' | base64 -d >app.token
+    start_counting https://consens.store.svc.cluster.local:3000 app.token
+    counts_on 'before the upgrade'
+    helm upgrade consens config/chart -f values.yaml --wait >/dev/null
+    is 'the upgrade needs no further step' 0 $?
+    settles 'and keeps three voters' 3
+    is 'of this release' "$("$consens" version)" "$(for pod in 0 1 2; do inside $pod version; done | sort -u)"
+    is 'without an order' '' "$(kubectl get jobs -o name)"
+    serves_throughout 'the upgrade'
+    finish_counting
 }
 
 [ $# -gt 0 ] || set -- files guard life rescue
-[ "$*" = files ] || install_chart
+[[ $* =~ ^(files|released)$ ]] || install_chart
 for part; do "part_$part"; done
