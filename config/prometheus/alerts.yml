@@ -26,7 +26,8 @@ groups:
         annotations:
           summary: '{{ or $labels.pod $labels.instance }} cannot serve requests.'
           description: >-
-            The node is starting, catching up or cut off from the quorum. Its /-/status gives the reason.
+            The node is starting, catching up, cut off from the quorum, or empty and waiting for its cluster.
+            Its /-/status gives the reason.
 
       # A node is ready only under a working leader. Unlike consens_is_leader, that also holds if Prometheus cannot
       # reach the leader, or if the leader has lost its quorum.
@@ -42,7 +43,8 @@ groups:
             has no working leader.
           description: >-
             No node can serve writes or linearizable reads. Start the stopped nodes, and check the network between
-            the peer ports. If a majority of the disks is lost, see the manual recovery.md.
+            the peer ports. If the nodes wait for "consens bootstrap", check that their volumes are mounted. If a majority
+            of the disks is lost, see the manual recovery.md.
 
       # With service discovery, a pod that is deleted or cannot be scheduled is no target, so no series is 0.
       - alert: ConsensNoNodes

@@ -19,6 +19,7 @@ serves() { # WHAT, three hosts: a secure cluster in the root
         CONSENS_ETCD=127.0.0.1:$((2379 + i)) spawn_with_new_log "$i" "${traced[@]}" "$root" /consens server \
             --config consens.cfg --node n$((i + 1))
     done
+    passes "$1: the cluster is founded" inside bootstrap --config consens.cfg
     passes "$1: three nodes are ready" until_true 60 all_ready
     token=$(inside token root --config consens.cfg)
     is "$1: ZeroMQ" created "$(inside put key value --config consens.cfg)"

@@ -22,6 +22,7 @@ start_clusters() { # plain|secure
             log_name=$side-$i CONSENS_ETCD=$(etcd_address $((side * 3 + i))) \
                 spawn_with_new_log $((side * 3 + i)) "${programs[side]}" server --config consens.cfg --node n$((i + 1))
         done
+        [ "$1" = plain ] || passes 'it is founded' "$consens" bootstrap --config consens.cfg
         passes "a $1 cluster starts, and n1 leads" until_true 30 first_leads "$1" "${own[0]}"
     done
 }

@@ -22,7 +22,7 @@ is 'each put is stored, or refused for the quota' '201 507' "$(grep -xE '[0-9]{3
 # tcp_mem is that of a machine with 24 GiB. The guest's own would protect the node, as would Docker's proxy.
 must 'a container gets 512 MiB' 'sysctl net.ipv4.tcp_mem="288000 384000 576000"; cd tree; docker build -f config/Dockerfile -t consens .
     docker run -d --name consens --memory 512m --network host --read-only --tmpfs /var/tmp --no-healthcheck \
-        -e CONSENS_INSECURE=1 -e CONSENS_ETCD=127.0.0.1:2379 consens; consens ready --wait 1m'
+        -e CONSENS_TRIAL=1 -e CONSENS_ETCD=127.0.0.1:2379 consens; consens ready --wait 1m'
 is 'which is its budget' 512 "$(budget_mib)"
 must 'clients fill it, and stop reading' 'python3 sockets.py $(pgrep -nx consens) 3000 2379 consens'
 while IFS='|' read -r what expected got; do is "$what" "$expected" "$got"; done < <(grep -F '|' <<<"$output")

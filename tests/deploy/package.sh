@@ -102,7 +102,7 @@ must "deploy.md's commands work in the sandbox" 'echo 127.0.1.1 kv1.example.org 
     '"$(block config/docs/deploy.md 'consens init kv1' | sed 's/ kv[23].example.org//g; s/{1,2,3}/1/')
     $(block config/docs/deploy.md 'export CONSENS_CONFIG')
     $(block config/docs/deploy.md CONSENS_NODE=n1)
-    $(block config/docs/deploy.md "'join ='")
+    $(block config/docs/deploy.md 'consens bootstrap')
     $(block config/docs/deploy.md 'systemctl start consens-backup')
     $(block config/docs/deploy.md 'token add web')"
 like 'and write over TLS' created "$output"

@@ -50,6 +50,7 @@ saves 'a cluster from init needs no further setting' 2 'echo 127.0.1.1 kv1.examp
     '"$(block config/docs/deploy.md 'consens init kv1' | sed 's/ kv[23].example.org//g; s/{1,2,3}/1/')
     $(block config/docs/deploy.md 'export CONSENS_CONFIG')
     $(block config/docs/deploy.md CONSENS_NODE=n1)
+    $(block config/docs/deploy.md 'consens bootstrap')
     $(block config/docs/deploy.md 'token add web')
     consens put b 2 --config consens.cfg; $RUN"
 

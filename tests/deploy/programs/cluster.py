@@ -68,14 +68,25 @@ class Cluster:
                 "--initial-cluster", ",".join(f"{each}=http://{each}:2380" for each in HOSTS),
                 "--auth-token-ttl", str(LOGIN_TTL_S), "--bcrypt-cost", "4"]
 
-    def start(self, *hosts):
+    def spawn(self, hosts):
         for host in hosts:
             self.nodes.spawn(host, ["ip", "netns", "exec", host, "env", *self.command_of(host)])
+
+    def await_service(self, hosts):
         for host in hosts:
             wait_for(f"{host} serves", lambda: self.call(host, "KV/Range", {1: b"any"}))
 
+    def start(self, *hosts):
+        self.spawn(hosts)
+        self.await_service(hosts)
+
+    def bootstrap(self):
+        """etcd's flags are an order already."""
+
     def found(self):
-        self.start(*HOSTS)
+        self.spawn(HOSTS)
+        self.bootstrap()
+        self.await_service(HOSTS)
 
     def expire_logins(self):
         """There are none here."""
@@ -199,6 +210,9 @@ class ClusterWithSecret(ClusterWithPasswords):
         self.root_password = run(f""". "{ROOT}/tests/system/lib_secure.sh"; root_token_of "$(grep -v '^#' /run/secret)" """).strip()
         self.control = Control("/run/control")
         super().found()
+
+    def bootstrap(self):
+        subprocess.run([self.server[0], "bootstrap", "--config", "consens.cfg"], cwd="/run", check=True, stdout=subprocess.DEVNULL)
 
     def command_of(self, host):
         return ["-C", "/run", f"LD_PRELOAD={ROOT}/build/release/chaos-preload.so", f"CHAOS_CONTROL={self.control.path}", self.server[0],

@@ -37,12 +37,10 @@ declare -a firsts=()
 for i in 3 0 1; do pod "$i" && until_true 10 is_live "$i"; done
 is 'pods start before their names resolve' 0 $?
 for i in 0 1 2 3; do echo "127.0.0.1$i kv-$i.kv"; done >>hosts
-like 'an unlisted pod does not stand in for a founder' '^1$' \
-    "$("$consens" ready --wait 1s --endpoints http://kv-0.kv:3000,http://kv-3.kv:3000 2>/dev/null; echo $?)"
-counts_three() { curl -s -m 10 http://127.0.0.13:3000/-/ready | grep -q 'all 3 nodes of CONSENS_NODES'; }
-until_true 20 counts_three
-is 'and does not count itself' 0 $?
+like 'an unlisted pod does not stand in for a founder' 'kv-2' "$("$consens" bootstrap --wait 1s 2>&1 >/dev/null && echo founded)"
 pod 2
+"$consens" bootstrap >/dev/null
+is 'a job gives the order' 0 $?
 has_four() { [ "$("$consens" member ls 2>/dev/null | grep -c ' voter')" = 4 ]; }
 until_true 30 has_four
 is 'three found the cluster, and the fourth joins' 0 $?

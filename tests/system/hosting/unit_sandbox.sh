@@ -49,6 +49,7 @@ echo '127.0.0.1 kv3.test' >>/etc/hosts
 for i in 1 2; do
     spawn_node "$i" "${server[@]}" n$((i + 1))
 done
+./program bootstrap --config /etc/consens.cfg >out
 until_true 60 all_ready
 is "it takes a write" created "$(put_until 0 k v)"
 is "and serves its client port" v "$(./program get k --timeout 30s --config consens.cfg --endpoints tcp://127.0.0.1:23000)"
