@@ -166,8 +166,8 @@ static void judge_kept(struct restores *self,
 }
 
 /*
- * C10: a restored cluster is far above its file, and has no revision of another cluster. After a
- * chosen jump it is just that far above.
+ * C10: a restored cluster is above its file and the clock, and has no revision of another such
+ * cluster. After a chosen jump it is just that far above its file.
  */
 static void
 judge_revision(struct restores *self, const struct cluster *cluster, uint64_t revision)
@@ -185,12 +185,15 @@ judge_revision(struct restores *self, const struct cluster *cluster, uint64_t re
         }
         return;
     }
-    if (revision <= self->files[file].head.revision + ORIGIN_REVISION_GAP) {
-        FAIL(self, "C10", "revision %llu is too near to that of the file",
+    if (revision <= self->files[file].head.revision ||
+        revision <= origin_next_revision(0, WALL_US)) {
+        FAIL(self, "C10", "revision %llu is not above the file and the clock",
              (unsigned long long)revision);
     }
     for (uint32_t i = 1; i <= self->write_count; i++) {
-        if (self->writes[i].cluster != NULL && self->writes[i].revision == revision) {
+        const struct cluster *other = self->writes[i].cluster;
+        if (other != NULL && OPTIONS[other->first.source.word].jump == jump &&
+            self->writes[i].revision == revision) {
             FAIL(self, "C10", "revision %llu was that of k%u before",
                  (unsigned long long)revision, i);
         }
@@ -374,7 +377,7 @@ write_directory(struct restores *self, struct machine *machine, struct source so
     snapshot_reader_close(&reader);
     CHECK(kv != NULL);
     restore_prepare(kv, &head, OPTIONS[source.word].word, OPTIONS[source.word].jump);
-    int code = restore_write(&machine->files, kv, &head,
+    int code = restore_write(&machine->files, kv, &head, &(struct source_note){0},
                              machines_draw_id(&self->machines), NULL, &error);
     kv_destroy(&kv);
     return code;

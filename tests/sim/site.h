@@ -7,6 +7,7 @@
 #ifndef CONSENS_TESTS_SIM_SITE_H
 #define CONSENS_TESTS_SIM_SITE_H
 
+#include "node/start/backup.h"
 #include "node/start/disk_facts.h"
 #include "node/start/offline_replay.h"
 #include "sim/machines.h"
@@ -17,6 +18,8 @@ enum {
     SITE_SERVERS,
     SITE_CLUSTERS_MAX = 128,
     SITE_WRITES_MAX = 8192,
+    SITE_BACKUPS = 2,
+    SITE_COMMANDS = 2, // that run at once
     SITE_ACTIONS = DO_COMMIT + 1,
 };
 
@@ -26,9 +29,12 @@ struct site_writes {
 
 struct site_cluster {
     struct paxos_id id;
-    const struct site_cluster *parent; // from which it was recovered
+    const struct site_cluster *parent; // from which it was recovered or restored
+    const struct site_cluster *store;  // the first of those ancestors, or itself
     bool is_drill;
-    uint64_t served_since_us;
+    uint32_t founders;  // mask, if an order has founded it
+    uint64_t before_us; // it did not exist yet
+    uint64_t floor;     // the highest revision of its store until then
     uint64_t served_us;
     uint64_t
         owed_us[SITE_WRITES_MAX]; // since when it must have each write; 0: it need not
@@ -47,7 +53,8 @@ struct site_process { // as struct starting
     bool is_reseated;
     struct address_book book;
     struct paxos_id former;
-    uint32_t backup_number; // that it has restored
+    uint64_t ordered_until_us; // for the judges: its last order has ended by then
+    struct bootstrap_order order;
     uint64_t watch_ms;
 };
 
@@ -62,20 +69,33 @@ struct site_server {
     // For the judges:
     struct site_cluster *cluster; // of its running directory, once that has START
     const struct site_cluster
-        *beside; // a successor beside which the directory has served
-    const struct site_cluster
-        *left;         // the directory has stopped at a successor of this one
-    bool may_found;    // by the settings and the kept files of this run
-    bool has_outlived; // it has acknowledged a write with the present server/recover
-    bool is_copy;      // the directory was copied, and has not served since
+        *left;      // the directory has stopped at a successor of this one
+    bool may_found; // unasked, by the settings and the kept files of this run
+    bool has_config;
+    bool is_copy; // the directory was copied, and has not served since
     bool is_replacing;
     struct paxos_id incarnation; // before the replacement
     struct site_writes before;   // these writes must survive the replacement
-    uint64_t served_since_us;
-    uint64_t served_us;               // its last acknowledgment in this run; 0: none
+    struct site_writes restored; // those of the last backup that it has restored
+    uint64_t before_us;          // its last turn before a Config that has no START yet
+    uint64_t lost_us;            // when it last lost or gave up its files
+    uint64_t served_us;          // its last acknowledgment in this run; 0: none
     uint64_t apart_us[SITE_SERVERS];  // when it last did not reach each other server
     uint64_t warned_us[SITE_SERVERS]; // when it last owed no warning of each
     uint64_t alone_us[SITE_SERVERS];  // when it last did not serve beside each
+};
+
+struct site_backup {
+    struct sim_disk *disk; // a directory, whose state stands for the file
+    uint32_t number;       // 0: there is none
+    struct id_text source;
+};
+
+struct site_command { // `consens bootstrap`
+    struct bootstrap_order order;
+    uint32_t targets;  // mask: the servers that it reaches
+    uint64_t until_us; // it is interrupted then; 0: it has ended
+    bool is_hasty;     // it gives its order whatever the nodes report
 };
 
 struct site_counts {
@@ -83,7 +103,9 @@ struct site_counts {
     uint64_t reasons[START_REASONS];
     uint64_t interrupted;
     uint64_t forced;
-    uint64_t by_evidence;
+    uint64_t ordered[BOOTSTRAP_RECOVER + 1]; // clusters, by the kind of their order
+    uint64_t busy;
+    uint64_t repeated;
     uint64_t drills;
     uint64_t undone;
     uint64_t acknowledged;
@@ -99,14 +121,21 @@ struct site {
     struct site_server servers[SITE_SERVERS];
     struct site_etcd *etcd; // NULL, except in a swap
     uint32_t address_count;
-    uint32_t side;           // mask: the servers on one side of the partition
-    struct sim_disk *backup; // a directory, whose state stands for the file
-    uint32_t backup_number;  // 0: there is none
+    uint32_t side; // mask: the servers on one side of the partition
+    bool waits;    // the nodes have a secret, so they found nothing by themselves
+    struct site_backup backups[SITE_BACKUPS];
+    uint32_t backup_count;
+    struct site_command commands[SITE_COMMANDS];
     struct sim_disk *scratch;
     struct site_cluster *clusters[SITE_CLUSTERS_MAX];
     uint32_t cluster_count;
     uint32_t write_count;
     uint64_t sent_us[SITE_WRITES_MAX];
+    struct site_answer {
+        const struct site_cluster *store;
+        uint64_t revision;
+        uint64_t at_us;
+    } answers[SITE_WRITES_MAX];
     struct site_writes acknowledged;
     struct site_writes wiped; // the operator has destroyed their last copy
 };
@@ -144,10 +173,29 @@ uint32_t site_bit_of(const struct site *site, const struct site_server *server);
 uint32_t site_mask_used(struct site *site);
 void site_pass(struct site *site, uint64_t time_us);
 void site_wipe(struct site *site, struct site_server *server);
-void site_set_recover(struct site *site, struct site_server *server, const char *value);
-void site_clear_settings(struct site *site, struct site_server *server);
-struct error site_name_survivor(const struct site_server *server, struct paxos_id id);
-void site_add_given_up(struct site *site, uint32_t names, struct error *value);
+void site_restart(struct site *site, struct site_server *server);
+
+/* ---- site_orders.c ---- */
+
+/* Saves the server's data. NULL: it has none. */
+const struct site_backup *site_save_backup(struct site *site, struct site_server *server);
+/* The backup that the order names. False: its file has changed. */
+bool site_read_backup(struct site *site,
+                      const struct bootstrap_order *order,
+                      struct backup *out);
+struct bootstrap_order site_order_restore(struct site *site,
+                                          const struct site_backup *backup);
+struct bootstrap_order site_order_recovery(struct site *site,
+                                           const struct site_server *survivor,
+                                           uint32_t given_up);
+/* Starts a command, which runs for at most this long. It may take the place of an earlier one. */
+struct site_command *site_command(struct site *site,
+                                  const struct bootstrap_order *order,
+                                  uint32_t targets,
+                                  uint64_t time_us);
+void site_end_commands(struct site *site);
+/* Ten times a second. */
+void site_run_commands(struct site *site);
 
 /* ---- site_remedies.c ---- */
 
@@ -203,7 +251,7 @@ void site_judge_run(struct site_server *server, const struct paxos_config *confi
 void site_judge_turn(struct site *site, struct site_server *server);
 /* After a start that the node has refused. */
 void site_judge_refusal(struct site *site, const struct site_server *server);
-/* Before a running node acts on its plan. */
+/* Before a running node acts on its plan, unless that only takes notes. */
 void site_judge_plan(struct site *site, struct site_server *server);
 /* Before the files are replaced; and once they are settled, which may take several processes. */
 void site_judge_old_files(struct site *site, struct site_server *server);

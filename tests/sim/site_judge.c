@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "engine/paxos/member.h"
 #include "engine/replica/origin.h"
 #include "node/datadir/replace.h"
@@ -17,8 +18,8 @@ enum { KEY_BYTES = 16 };
 #define GAP_US (2500 * MS) // a node that serves acknowledges a write at least this often
 #define HEARD_US                                                                         \
     (5 * SECOND) // nodes that reach each other for this long have heard each other
-#define CALLED_US  (2500 * MS)   // a founder listens for 3 seconds (C11)
-#define SERVING_US (18 * SECOND) // Z16 says 15
+#define CALLED_US      (2500 * MS)               // a member calls each second
+#define REVISION_LIMIT UINT64_C(100000000000000) // the first with 15 digits
 
 static const char *label(const struct site_server *server)
 {
@@ -171,15 +172,23 @@ void site_judge_disks(struct site *site, const struct site_server *doomed)
 
 /* ---- clusters and their writes ---- */
 
-/* A recovered cluster owes all acknowledged writes of the files that the recovery has kept. */
+/* A successor owes the acknowledged writes of its backup, or of the files that were kept. */
 static void
 inherit(struct site *site, const struct site_server *server, struct site_cluster *cluster)
 {
     const struct files files = copy_disk(site, server);
     struct site_writes old = {0};
-    add_place(site, &files, datadir_find_kept(&files).text, &old);
+    if (paxos_config_of(replica_core(server->machine->replica))->generation == 0) {
+        old = server->restored;
+    } else {
+        add_place(site, &files, datadir_find_kept(&files).text, &old);
+    }
     for (uint32_t i = 1; i <= site->write_count; i++) {
         cluster->owed_us[i] = old.has[i] ? 1 : 0;
+        const struct site_answer *answer = &site->answers[i];
+        if (answer->store == cluster->store && answer->at_us < cluster->before_us) {
+            cluster->floor = larger(cluster->floor, answer->revision);
+        }
     }
 }
 
@@ -199,6 +208,8 @@ find_cluster(struct site *site, const struct site_server *server, struct paxos_i
     site->clusters[site->cluster_count++] = cluster;
     cluster->id = id;
     cluster->parent = parent;
+    cluster->store = parent != NULL ? parent->store : cluster;
+    cluster->before_us = server->before_us;
     cluster->is_drill = server == &site->servers[SITE_DRILL];
     site->counts->drills += cluster->is_drill;
     if (parent != NULL) {
@@ -212,13 +223,32 @@ void site_judge_run(struct site_server *server, const struct paxos_config *confi
     const struct settings *settings = &server->process.settings;
     server->cluster = NULL;
     server->served_us = 0;
-    server->has_outlived &= settings->recover[0] != '\0';
-    server->may_found = config->member_count > 0 ||
-                        (settings->restore[0] == '\0' && settings->recover[0] == '\0' &&
-                         !settings->is_join_only && !server->has_stage &&
-                         datadir_find_kept(&server->machine->files).text[0] == '\0');
+    server->has_config = config->member_count > 0;
+    server->may_found = !settings->awaits_bootstrap && !server->has_stage &&
+                        datadir_find_kept(&server->machine->files).text[0] == '\0';
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         server->apart_us[i] = server->machine->machines->world->now_us;
+    }
+}
+
+static bool
+has_order(const struct site *site, const struct site_server *server, uint64_t kind)
+{
+    return server->process.order.kind == kind &&
+           site->world->now_us <= server->process.ordered_until_us;
+}
+
+/* The first founder has just made a Config. */
+static void judge_founding(struct site *site, const struct site_server *server)
+{
+    const struct paxos_id origin =
+        replica_settings_of(server->machine->replica)->core.origin;
+    uint64_t kind = id_is_none(origin) ? BOOTSTRAP_FOUND : BOOTSTRAP_RESTORE;
+    if (has_order(site, server, kind)) {
+        site->counts->ordered[kind]++;
+    } else if (kind == BOOTSTRAP_FOUND ? !server->may_found : site->etcd == NULL) {
+        SITE_FAIL(site, "unordered", "%s founds a cluster without such an order",
+                  label(server));
     }
 }
 
@@ -226,16 +256,28 @@ void site_judge_turn(struct site *site, struct site_server *server)
 {
     const struct paxos_config *config =
         paxos_config_of(replica_core(server->machine->replica));
+    bool is_founder =
+        config->member_count > 0 && config->generation == 0 && config->is_joining == 0;
+    if (is_founder && !server->has_config && server->machine->seat == 0) {
+        judge_founding(site, server);
+    }
+    server->has_config = config->member_count > 0;
+    if (server->cluster != NULL || !server->has_config) {
+        server->before_us = site->world->now_us;
+    }
     if (server->cluster != NULL || config->started == 0) {
         return;
     }
     server->cluster = find_cluster(site, server, config->cluster_id);
     SITE_TRACE(site, server, "is in cluster %016llx %s",
                (unsigned long long)config->cluster_id.high, report_config(config));
-    if (!server->may_found && config->generation == 0 && config->is_joining == 0 &&
-        !origin_is_restored_cluster(config->cluster_id)) {
-        SITE_FAIL(site, "founded-empty", "%s must wait for data, but founds a cluster",
-                  label(server));
+    if (is_founder && site->waits && server->cluster->founders == 0) {
+        server->cluster->founders = (1u << config->member_count) - 1;
+        if (origin_is_restored_cluster(config->cluster_id) &&
+            server->cluster->parent == NULL) {
+            SITE_FAIL(site, "replaced", "the restored cluster of %s is no successor",
+                      label(server));
+        }
     }
 }
 
@@ -271,13 +313,44 @@ judge_state(struct site *site, const struct site_server *server, uint64_t sent_u
     }
 }
 
+/* Before the cluster's first write. */
+static void judge_only_cluster(struct site *site, const struct site_cluster *cluster)
+{
+    uint64_t lost_us = 0;
+    for (uint32_t i = 0; i < SITE_NAMES; i++) {
+        lost_us = larger(lost_us,
+                         mask_has(cluster->founders, i) ? site->servers[i].lost_us : 0);
+    }
+    for (uint32_t i = 0; i < site->cluster_count && cluster->founders != 0; i++) {
+        const struct site_cluster *other = site->clusters[i];
+        if (other->founders == cluster->founders && other->served_us != 0 &&
+            lost_us < smaller(other->before_us, cluster->before_us)) {
+            SITE_FAIL(site, "founded-twice", "the founders %x have two clusters",
+                      cluster->founders);
+        }
+    }
+}
+
+static void judge_revision(struct site *site,
+                           const struct site_server *server,
+                           const struct response *reply)
+{
+    const struct site_cluster *cluster = server->cluster;
+    site->answers[reply->id] =
+        (struct site_answer){cluster->store, reply->revision, site->world->now_us};
+    if (reply->revision <= cluster->floor || reply->revision >= REVISION_LIMIT) {
+        SITE_FAIL(site, "revision", "%s issues %llu, and its store has had %llu",
+                  label(server), (unsigned long long)reply->revision,
+                  (unsigned long long)cluster->floor);
+    }
+}
+
 void site_take_answer(void *context,
                       const struct machine *machine,
                       const struct response *reply)
 {
     struct site *site = context;
     struct site_server *server = site_server_of(site, machine);
-    struct recovery_value value;
     if (reply->result.status != CS_CREATED) {
         return;
     }
@@ -291,17 +364,15 @@ void site_take_answer(void *context,
     }
     if (!site_is_serving(site, server)) {
         SITE_TRACE(site, server, "serves from k%llu on", (unsigned long long)reply->id);
-        server->served_since_us = site->world->now_us;
         judge_state(site, server, site->sent_us[reply->id]);
     }
     server->served_us = server->cluster->owed_us[reply->id] = site->world->now_us;
-    if (server->served_us > server->cluster->served_us + HEARD_US) {
-        server->cluster->served_since_us = server->served_us;
+    judge_revision(site, server, reply);
+    if (server->cluster->served_us == 0) {
+        judge_only_cluster(site, server->cluster);
     }
     server->cluster->served_us = server->served_us;
     server->is_copy = false;
-    server->has_outlived |= recovery_parse(server->process.settings.recover, &value) &&
-                            value.id_high == server->cluster->id.high;
     site->acknowledged.has[reply->id] = true;
     site->counts->acknowledged++;
 }
@@ -337,29 +408,7 @@ static bool has_reached(const struct site *site,
     return site->world->now_us > from->apart_us[to - site->servers] + HEARD_US;
 }
 
-static bool warns(const struct site_server *server)
-{
-    const enum start_reason *warnings = server->process.plan.warnings;
-    return warnings[WARNING_OF_CLUSTERS] != WHY_NONE ||
-           warnings[WARNING_OF_RECOVER] == WHY_RECOVER_BESIDE_QUORUM ||
-           warnings[WARNING_OF_RECOVER] == WHY_RECOVER_TWICE;
-}
-
-/* A warning that changes with each call is never logged. A third cluster may cause that. */
-static void judge_steady(struct site *site,
-                         const struct site_server *from,
-                         const struct site_server *to)
-{
-    bool leads =
-        replica_view(from->machine->replica)->leader_index == from->machine->seat;
-    if (leads && site->cluster_count == 2 &&
-        to->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_CALLED) {
-        SITE_FAIL(site, "two-clusters", "%s does not say that its predecessor serves",
-                  label(to));
-    }
-}
-
-/* The node that is called warns. So does the caller, if it has found its own successor. */
+/* A node that dials its successor stops. If it dials another cluster, the called node warns. */
 static void judge_pair(struct site *site, struct site_server *from, uint32_t index)
 {
     const struct site_server *to = &site->servers[index];
@@ -371,17 +420,18 @@ static void judge_pair(struct site *site, struct site_server *from, uint32_t ind
         from->alone_us[index] = from->warned_us[index] = now_us;
         return;
     }
-    bool is_successor = to->cluster->parent == from->cluster;
-    if (is_successor && now_us > from->alone_us[index] + HEARD_US) {
-        from->beside = to->cluster;
-        judge_steady(site, from, to);
+    if (to->cluster->parent == from->cluster && !to->cluster->is_drill &&
+        from->served_us > from->alone_us[index] + HEARD_US) {
+        SITE_FAIL(site, "replaced", "%s serves beside its successor %s", label(from),
+                  label(to));
     }
-    if (warns(to) && (warns(from) || !is_successor)) {
+    if (to->process.plan.warnings[WARNING_OF_CLUSTERS] != WHY_NONE) {
         from->warned_us[index] = now_us;
     } else if (now_us > from->warned_us[index] + HEARD_US) {
-        SITE_FAIL(site, "two-clusters",
-                  "%s dials %s of another cluster; both serve, and the %s does not warn",
-                  label(from), label(to), warns(to) ? "first" : "second");
+        SITE_FAIL(
+            site, "two-clusters",
+            "%s dials %s of another cluster; both serve, and the second does not warn",
+            label(from), label(to));
     }
 }
 
@@ -407,32 +457,27 @@ static bool is_voter_for(const struct site_server *survivor,
     return false;
 }
 
-/* True if the operator, by this value, has accepted the loss of what only `other` has. */
+/* True if the operator, by its order, has accepted the loss of what only `other` has. */
 static bool is_given_up(const struct site *site,
                         const struct site_server *survivor,
                         const struct site_server *other)
 {
-    const char *names = strchr(strchr(survivor->process.settings.recover, ':') + 1, ':');
+    const char *names = survivor->process.order.given_up;
     bool is_heard = has_reached(site, survivor, other) &&
                     has_reached(site, other, survivor) && !survivor->is_copy &&
                     !other->is_copy && other->left != survivor->cluster;
     return !is_voter_for(survivor, other) ||
-           (!is_heard && (names == NULL || strstr(names, other->machine->name) != NULL));
+           (!is_heard && strstr(names, other->machine->name) != NULL);
 }
 
 static void judge_survivor(struct site *site, const struct site_server *server)
 {
-    const char *value = server->process.settings.recover;
     struct offline_replay own;
     struct offline_replay theirs;
-    if (server->has_outlived) {
-        SITE_FAIL(site, "setting-left", "%s has served with server/recover, and recovers",
-                  label(server));
-    }
+    site->counts->ordered[BOOTSTRAP_RECOVER]++;
     if (server->cluster == NULL || !site_read(site, server, &own)) {
         return;
     }
-    site->counts->by_evidence += strchr(value, ':') != strrchr(value, ':');
     for (const struct site_server *other = site->servers;
          other < site->servers + SITE_NAMES; other++) {
         if (strcmp(other->machine->name, server->machine->name) == 0 ||
@@ -445,9 +490,8 @@ static void judge_survivor(struct site *site, const struct site_server *server)
                            !site_has_write(own.kv, i) && site_has_write(theirs.kv, i);
             site->counts->given_up += is_lost;
             if (is_lost && !is_given_up(site, server, other)) {
-                SITE_FAIL(site, "write-lost",
-                          "%s recovers by %s without k%u, which %s has", label(server),
-                          value, i, label(other));
+                SITE_FAIL(site, "write-lost", "%s recovers without k%u, which %s has",
+                          label(server), i, label(other));
             }
         }
         kv_destroy(&theirs.kv);
@@ -455,53 +499,33 @@ static void judge_survivor(struct site *site, const struct site_server *server)
     kv_destroy(&own.kv);
 }
 
-static void judge_restore(struct site *site, const struct site_server *server)
+static void judge_callers(struct site *site, const struct site_server *server)
 {
     for (const struct site_server *other = site->servers;
          other < site->servers + SITE_NAMES; other++) {
         if (other->cluster != NULL && other->served_us != 0 && !other->is_copy &&
             site->world->now_us > other->apart_us[server - site->servers] + CALLED_US) {
             SITE_FAIL(site, "write-lost",
-                      "%s restores, although %s has data and calls it", label(server),
+                      "%s begins again, although %s has data and calls it", label(server),
                       label(other));
         }
     }
 }
 
-/* If the operator has stopped all nodes at once, none can tell a restart from a return. */
-static bool has_witness(const struct site *site, const struct site_server *server)
-{
-    for (const struct site_server *other = site->servers;
-         other < site->servers + SITE_NAMES; other++) {
-        if (other->cluster == server->cluster && site_is_serving(site, other) &&
-            other->served_us > other->served_since_us + SERVING_US &&
-            is_awake(site, other) && site_dials(server, other) &&
-            site_dials(other, server)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void judge_stop(struct site *site, const struct site_server *server)
 {
-    const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
-    const struct site_cluster *own = server->has_stage ? NULL : server->cluster;
     const struct paxos_id named =
         server->process.found.peer_facts.other; // in its message
-    if (site_is_serving(site, server) &&
-        server->served_us > server->served_since_us + SERVING_US) {
-        SITE_FAIL(site, "stopped", "%s has been serving, and leaves its cluster",
+    const struct site_cluster *successor = NULL;
+    for (uint32_t i = 0; i < site->cluster_count; i++) {
+        successor =
+            atlas_same_id(site->clusters[i]->id, named) ? site->clusters[i] : successor;
+    }
+    if (successor == NULL || successor->parent != server->cluster) {
+        SITE_FAIL(site, "stopped", "%s leaves a cluster that has no such successor",
                   label(server));
-    } else if (drill != NULL && drill->is_drill && atlas_same_id(named, drill->id)) {
+    } else if (successor->is_drill) {
         SITE_FAIL(site, "stopped", "%s leaves its cluster because of a drill",
-                  label(server));
-    } else if (server->has_exited && server->beside != NULL &&
-               atlas_same_id(named, server->beside->id)) {
-        SITE_FAIL(site, "stopped", "%s has served beside its successor, and now exits",
-                  label(server));
-    } else if (own != NULL && has_witness(site, server)) {
-        SITE_FAIL(site, "stopped", "%s leaves a cluster that has been serving",
                   label(server));
     }
 }
@@ -514,17 +538,41 @@ void site_judge_refusal(struct site *site, const struct site_server *server)
     }
 }
 
+/* In a swap, etcd's flags are the orders, and the operator gives no running member up. */
+static void
+judge_order(struct site *site, struct site_server *server, enum start_action action)
+{
+    uint64_t kind = action == DO_RESTORE ? BOOTSTRAP_RESTORE : BOOTSTRAP_RECOVER;
+    if (site->etcd != NULL) {
+        return;
+    }
+    if (!has_order(site, server, kind)) {
+        SITE_FAIL(site, "unordered", "%s replaces its files without such an order",
+                  label(server));
+    }
+    // The node cannot hear the command while it writes, so that time does not count.
+    server->process.ordered_until_us =
+        site->world->now_us + (BOOTSTRAP_ORDER_MS + MACHINES_TURN_MS) * MS;
+    if (action == DO_RECOVER) {
+        judge_survivor(site, server);
+    }
+}
+
 void site_judge_plan(struct site *site, struct site_server *server)
 {
     enum start_action action = server->process.plan.action;
-    enum start_reason reason = server->process.plan.reason;
-    if (action == DO_RECOVER && site->etcd == NULL) {
-        judge_survivor(site,
-                       server); // in a swap, the operator gives no running member up
-    } else if (action == DO_RESTORE) {
-        judge_restore(site, server);
-    } else if (reason != WHY_SMALLER_RECOVERY) { // that one stops even if it serves (Z13)
+    if (action == DO_RESTORE || action == DO_RECOVER || action == DO_SET_ASIDE) {
+        judge_order(site, server, action);
+    }
+    if (action == DO_RECOVER || action == DO_SET_ASIDE || action == DO_COMMIT) {
+        server->lost_us = site->world->now_us;
+    }
+    if (action == DO_FOUND) {
+        judge_callers(site, server);
+    } else if (action == DO_YIELD || (action == DO_SET_ASIDE && server->left == NULL)) {
         judge_stop(site, server);
-        server->left = reason == WHY_REPLACED ? server->cluster : server->left;
+    }
+    if (server->process.plan.reason == WHY_REPLACED) {
+        server->left = server->cluster;
     }
 }

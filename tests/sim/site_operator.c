@@ -1,6 +1,7 @@
 /*
  * site_operator.c - an operator joins, removes, moves, wipes, restores and recovers nodes, also
- * without need, and leaves settings in place. Meanwhile machines crash and the network splits.
+ * without need, and interrupts and repeats its orders. Meanwhile machines crash and the network
+ * splits.
  */
 #include "sim/site.h"
 
@@ -10,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { ACTIONS = 8, REMEDIES = 8, TICK_MS = 100, WRITE_TICKS = 8 };
+enum { ACTIONS = 8, REMEDIES = 8, TICK_MS = 100, WRITE_TICKS = 8, FINISH_S = 30 };
 
 /* ---- time and chance ---- */
 
@@ -44,7 +45,7 @@ static struct site_server *draw_server(struct site *site)
     return &site->servers[random_below(&site->random, mask_count(site_mask_used(site)))];
 }
 
-/* Some pauses outlast the 15 seconds of Z13 and Z16. */
+/* Some pauses outlast an order by far. */
 static uint64_t draw_pause_us(struct site *site)
 {
     return chance(site, 200) ? random_between(&site->random, 14 * SECOND, 22 * SECOND)
@@ -66,6 +67,7 @@ static void tick(struct site *site)
             site_write(site, &site->servers[i]);
         }
     }
+    site_run_commands(site);
     for (uint32_t i = 0; i < TICK_MS / MACHINES_TURN_MS; i++) {
         machines_turn(&site->machines);
     }
@@ -91,15 +93,14 @@ static void stop(struct site *site, struct site_server *server)
     site_end_process(server);
 }
 
-static void restart(struct site *site, struct site_server *server)
+void site_restart(struct site *site, struct site_server *server)
 {
     const struct settings *settings = &server->settings;
     stop(site, server);
     site_list_nodes(site, server);
-    SITE_TRACE(site, server,
-               "is started: listed=%x join=%d only=%d rejoin=%d restore=%s recover=%s",
+    SITE_TRACE(site, server, "is started: listed=%x join=%d only=%d rejoin=%d",
                server->listed, settings->is_join, settings->is_join_only,
-               settings->is_rejoin, settings->restore, settings->recover);
+               settings->is_rejoin);
     machine_stop(server->machine, random_skewed(&site->random, 20 * MS, SECOND));
 }
 
@@ -109,44 +110,9 @@ void site_wipe(struct site *site, struct site_server *server)
     SITE_TRACE(site, server, "%s", "is wiped");
     site_judge_disks(site, server);
     sim_disk_reset(server->machine->disk, random_draw(&site->random));
-    server->left = server->beside = server->cluster = NULL;
-    server->is_replacing = server->is_copy = server->has_outlived = false;
-}
-
-void site_set_recover(struct site *site, struct site_server *server, const char *value)
-{
-    stop(site, server);
-    server->has_outlived &= strcmp(server->settings.recover, value) == 0;
-    (void)snprintf(server->settings.recover, sizeof server->settings.recover, "%.200s",
-                   value);
-    restart(site, server);
-}
-
-void site_clear_settings(struct site *site, struct site_server *server)
-{
-    server->settings.restore[0] = '\0';
-    site_set_recover(site, server, "");
-}
-
-struct error site_name_survivor(const struct site_server *server, struct paxos_id id)
-{
-    struct error value;
-    (void)error_set(&value, "%s:%016llx%016llx", server->machine->name,
-                    (unsigned long long)id.high, (unsigned long long)id.low);
-    return value;
-}
-
-void site_add_given_up(struct site *site, uint32_t names, struct error *value)
-{
-    const char *comma = "";
-    error_add(value, ":");
-    EACH(server, site)
-    {
-        if ((names & site_bit_of(site, server)) != 0) {
-            error_add(value, "%s%s", comma, server->machine->name);
-            comma = ",";
-        }
-    }
+    server->lost_us = site->world->now_us;
+    server->left = server->cluster = NULL;
+    server->is_replacing = server->is_copy = false;
 }
 
 static void split(struct site *site, uint32_t side)
@@ -170,7 +136,7 @@ static void heal(struct site *site, struct site_server *unused)
     EACH(server, site)
     {
         if (server->machine->replica == NULL && server->machine->start_at_us == NEVER) {
-            restart(site, server);
+            site_restart(site, server);
         }
     }
 }
@@ -194,7 +160,7 @@ static void strike(struct site *site, struct site_server *server)
 static void lose_disk(struct site *site, struct site_server *server)
 {
     site_wipe(site, server);
-    restart(site, server);
+    site_restart(site, server);
 }
 
 static void lose_all(struct site *site, struct site_server *spared)
@@ -216,7 +182,7 @@ static void join(struct site *site, struct site_server *known)
         server->listed = known->listed;
         server->settings = known->settings;
         server->settings.is_join = true;
-        restart(site, server);
+        site_restart(site, server);
     }
 }
 
@@ -238,7 +204,7 @@ static void remove_member(struct site *site, struct site_server *server)
         site_pass(site, 200 * MS);
     }
     if (chance(site, 800)) {
-        restart(site, server);
+        site_restart(site, server);
     }
 }
 
@@ -252,27 +218,147 @@ static void move(struct site *site, struct site_server *server)
         server->is_copy = true;
     }
     SITE_TRACE(site, server, "has moved, copy=%d", server->is_copy);
-    restart(site, server);
+    site_restart(site, server);
 }
 
 static void save_backup(struct site *site, struct site_server *server)
 {
-    struct offline_replay survivor;
-    if (site_read(site, server, &survivor)) {
-        SITE_TRACE(site, server, "%s", "gives a backup");
-        sim_disk_keep_image(site->scratch);
-        sim_disk_copy_image(site->backup, site->scratch);
-        site->backup_number++;
-        kv_destroy(&survivor.kv);
+    (void)site_save_backup(site, server);
+}
+
+/* A restore of some backup, or else an empty cluster. */
+static struct bootstrap_order draw_founding(struct site *site)
+{
+    const struct site_backup *backup =
+        &site->backups[random_below(&site->random, SITE_BACKUPS)];
+    return backup->number != 0 ? site_order_restore(site, backup)
+                               : (struct bootstrap_order){.kind = BOOTSTRAP_FOUND};
+}
+
+/* The command may reach only some nodes, skip its questions, and be interrupted. */
+static void give(struct site *site, const struct bootstrap_order *order)
+{
+    uint32_t targets = site_mask_used(site);
+    if (chance(site, 300)) {
+        targets &= (uint32_t)random_draw(&site->random);
     }
+    uint64_t time_us =
+        chance(site, 400) ? random_between(&site->random, 0, 4 * SECOND) : 12 * SECOND;
+    site_command(site, order, targets, time_us)->is_hasty = chance(site, 400);
+}
+
+/* Any order, whether or not it is needed. */
+static void order_blindly(struct site *site, struct site_server *server)
+{
+    uint64_t kind = random_between(&site->random, BOOTSTRAP_FOUND, BOOTSTRAP_RECOVER);
+    const struct bootstrap_order order =
+        kind == BOOTSTRAP_FOUND ? (struct bootstrap_order){.kind = kind}
+        : kind == BOOTSTRAP_RESTORE
+            ? draw_founding(site)
+            : site_order_recovery(site, server, site_bit_of(site, draw_server(site)));
+    give(site, &order);
+}
+
+static void calm_down(struct site *site)
+{
+    TRACE(site->world, NULL, "* the faults end");
+    site->machines.is_calm = true;
+    site_end_commands(site);
+    EACH(server, site)
+    {
+        server->machine->paused_until_us = 0;
+        server->machine->fails_in_commit = false;
+        server->machine->start_at_us = server->process.is_again ? 0 : NEVER;
+    }
+    heal(site, NULL);
+}
+
+static bool do_all_serve(struct site *site)
+{
+    uint32_t serving = 0;
+    return site_find_winner(site, &serving) != NULL && serving == site_mask_used(site);
+}
+
+/* A disk that is lost while the cluster starts may take its quorum away. */
+static bool has_lost_member(struct site *site, uint64_t since_us)
+{
+    bool has_loss = false;
+    bool has_cluster = false;
+    EACH(server, site)
+    {
+        has_loss |= server->lost_us > since_us;
+        has_cluster |= server->cluster != NULL;
+    }
+    return has_loss && has_cluster;
+}
+
+/* Faults and a second order meet the order. Once they have ended, its repetition must finish. */
+static void order_until_done(struct site *site, const struct bootstrap_order *order)
+{
+    bool founds = order->kind != BOOTSTRAP_RECOVER;
+    uint64_t since_us = site->world->now_us;
+    give(site, order);
+    for (uint64_t faults = random_below(&site->random, 5); faults > 0; faults--) {
+        struct site_server *server = draw_server(site);
+        uint64_t kind = random_below(&site->random, 8);
+        site_pass(site, random_between(&site->random, 0, founds ? SECOND : 3 * SECOND));
+        if (kind < 2) {
+            order_blindly(site, server);
+        } else if (kind == 2) {
+            give(site, order);
+        } else if (kind == 3 && founds) {
+            lose_disk(site, server);
+        } else {
+            (kind == 4 ? cut_off : strike)(site, server);
+        }
+    }
+    site_pass(site, random_skewed(&site->random, 100 * MS, 8 * SECOND));
+    calm_down(site);
+    site->counts->repeated++;
+    const struct site_command *command =
+        site_command(site, order, site_mask_used(site), FINISH_S * SECOND);
+    for (uint32_t i = 0; i < FINISH_S && !do_all_serve(site); i++) {
+        site_pass(site, SECOND);
+    }
+    if (!do_all_serve(site) && !(founds && has_lost_member(site, since_us))) {
+        SITE_FAIL(site, "unfinished", "the repeated order of kind %d does not finish",
+                  (int)command->order.kind);
+    }
+    site_end_commands(site);
+    site->machines.is_calm = false;
+}
+
+/* All disks are lost, or all but that of a survivor, and one order brings the store back. */
+static void rebuild(struct site *site, struct site_server *survivor)
+{
+    bool recovers = do_all_serve(site) && chance(site, 500);
+    const struct site_backup *backup =
+        chance(site, 700) ? site_save_backup(site, survivor) : NULL;
+    const struct bootstrap_order order = recovers ? site_order_recovery(site, survivor, 0)
+                                         : backup != NULL
+                                             ? site_order_restore(site, backup)
+                                             : draw_founding(site);
+    if (!site->waits) {
+        return;
+    }
+    site_end_commands(site);
+    EACH(server, site)
+    {
+        if (server != survivor || !recovers) {
+            site_wipe(site, server);
+        }
+        server->listed = site_mask_used(site);
+        site_restart(site, server);
+    }
+    order_until_done(site, &order);
 }
 
 /* Most founders lose their disks; later members mostly keep theirs. */
 static void restore(struct site *site, struct site_server *source)
 {
-    if (chance(site, 800)) {
-        save_backup(site, source);
-    }
+    const struct site_backup *backup = site_save_backup(site, source);
+    const struct bootstrap_order order =
+        backup != NULL ? site_order_restore(site, backup) : draw_founding(site);
     EACH(server, site)
     {
         if (chance(site, server->settings.is_unlisted ? 300 : 900)) {
@@ -283,13 +369,11 @@ static void restore(struct site *site, struct site_server *source)
         } else if (server->settings.is_unlisted) {
             continue;
         }
-        if (chance(site, 950)) {
-            (void)snprintf(server->settings.restore, sizeof server->settings.restore,
-                           "backup");
-        }
-        restart(site, server);
+        site_restart(site, server);
     }
-    site_pass(site, random_between(&site->random, 3 * SECOND, 5 * SECOND));
+    site_pass(site, random_between(&site->random, 0, 5 * SECOND));
+    give(site, &order);
+    site_pass(site, 3 * SECOND);
 }
 
 /* Some others fail, perhaps after writes that the survivor lacks. Returns those that stay down. */
@@ -322,10 +406,11 @@ static uint32_t lose_others(struct site *site, struct site_server *survivor)
 static void force(struct site *site, struct site_server *server)
 {
     stop(site, server);
+    server->lost_us = site->world->now_us;
     do {
         SITE_TRACE(site, server, "%s", "runs recover --force");
     } while (!site_force(site, server) && chance(site, 600));
-    restart(site, server);
+    site_restart(site, server);
 }
 
 static void recover_by_force(struct site *site, struct site_server *survivor)
@@ -364,43 +449,34 @@ static void recover_after_outage(struct site *site, struct site_server *survivor
             delete_note(site, server);
         }
         if (server != survivor) {
-            restart(site, server);
+            site_restart(site, server);
         }
     }
     site_pass(site, draw_pause_us(site));
     if (!is_mistake) {
-        restart(site, survivor);
+        site_restart(site, survivor);
     }
 }
 
-static void recover_by_setting(struct site *site, struct site_server *survivor)
+static void recover_by_order(struct site *site, struct site_server *survivor)
 {
-    if (survivor->cluster == NULL) {
-        return;
-    }
-    struct error value = site_name_survivor(survivor, survivor->cluster->id);
     uint32_t down = lose_others(site, survivor);
-    bool is_everywhere = chance(site, 800);
-    if (chance(site, 500)) {
-        site_add_given_up(site,
-                          chance(site, 400) ? down : site_bit_of(site, draw_server(site)),
-                          &value);
+    uint32_t named = chance(site, 500) ? down : site_bit_of(site, draw_server(site));
+    const struct bootstrap_order order =
+        site_order_recovery(site, survivor, chance(site, 600) ? named : 0);
+    site_pass(site, random_between(&site->random, 0, 4 * SECOND));
+    give(site, &order);
+    if (chance(site, 300)) {
+        const struct bootstrap_order rival =
+            site_order_recovery(site, draw_server(site), UINT32_MAX);
+        give(site, &rival);
     }
-    EACH(server, site)
-    {
-        if (is_everywhere || server == survivor) {
-            site_set_recover(site, server, value.text);
-        }
-        if ((down & site_bit_of(site, server)) != 0) {
-            stop(site, server);
-        }
-    }
-    site_pass(site, chance(site, 700) ? 18 * SECOND : 3 * SECOND);
-    // The setting stays in place during the next trouble.
+    site_pass(site, chance(site, 700) ? 8 * SECOND : 3 * SECOND);
+    // The next trouble may meet the order, or come after its end.
     uint64_t sequel = random_below(&site->random, 6);
     if (sequel < 2) {
         (site->side != 0 || down != 0 ? heal : cut_off)(site, survivor);
-        site_pass(site, 17 * SECOND);
+        site_pass(site, 8 * SECOND);
     } else if (sequel < 4) {
         (sequel == 2 ? lose_all : force)(site, draw_server(site));
     }
@@ -424,8 +500,13 @@ static void drill(struct site *site, struct site_server *original)
     if (chance(site, 500)) {
         force(site, copy);
     } else {
-        site_set_recover(site, copy,
-                         site_name_survivor(copy, original->cluster->id).text);
+        const struct bootstrap_order order = site_order_recovery(site, copy, UINT32_MAX);
+        site_restart(site, copy);
+        (void)site_command(site, &order, 1u << SITE_DRILL, 12 * SECOND);
+    }
+    if (chance(site, 600)) { // the others then look for the copied member
+        (chance(site, 500) ? stop : cut_off)(site, original);
+        site_pass(site, 15 * SECOND);
     }
 }
 
@@ -434,7 +515,7 @@ static void tidy_up(struct site *site, struct site_server *unused)
     (void)unused;
     EACH(server, site)
     {
-        site_clear_settings(site, server);
+        site_restart(site, server);
         site_pass(site, random_skewed(&site->random, 100 * MS, 3 * SECOND));
     }
 }
@@ -446,10 +527,10 @@ static void act(struct site *site)
     // clang-format off
     static void (*const CHOICES[])(struct site *, struct site_server *) = {
         heal, heal, heal, heal, site_remedy, site_remedy, tidy_up, cut_off, strike,
-        strike, restart, lose_disk, lose_all, join, join, remove_member, remove_member,
+        strike, site_restart, lose_disk, lose_all, join, join, remove_member, remove_member,
         move, save_backup, restore, restore, recover_by_force, recover_by_force,
-        recover_by_setting, recover_by_setting, recover_by_setting, recover_by_setting,
-        drill, recover_after_outage,
+        recover_by_order, recover_by_order, recover_by_order, recover_by_order, rebuild,
+        rebuild, rebuild, order_blindly, order_blindly, drill, drill, recover_after_outage,
     };
     // clang-format on
     struct site_server *server = draw_server(site);
@@ -463,20 +544,11 @@ static void act(struct site *site)
 
 static void end_seed(struct site *site)
 {
-    TRACE(site->world, NULL, "* the faults end");
-    site->machines.is_calm = true;
-    EACH(server, site)
-    {
-        server->machine->paused_until_us = 0;
-        server->machine->fails_in_commit = false;
-        server->machine->start_at_us = server->process.is_again ? 0 : NEVER;
-    }
-    heal(site, NULL);
+    calm_down(site);
     for (uint32_t round = 0; round < REMEDIES && !site->world->violation.is_found;
          round++) {
-        uint32_t serving = 0;
         site_pass(site, 10 * SECOND);
-        if (site_find_winner(site, &serving) != NULL && serving == site_mask_used(site)) {
+        if (do_all_serve(site)) {
             site_judge_disks(site, NULL);
             return;
         }
@@ -493,6 +565,9 @@ void site_operate(struct site *site)
 {
     heal(site, NULL);
     site_pass(site, 2 * SECOND + draw_pause_us(site));
+    if (site->waits) {
+        order_until_done(site, &(struct bootstrap_order){.kind = BOOTSTRAP_FOUND});
+    }
     bool joins_only = chance(site, 200) && site->servers[0].settings.is_join;
     EACH(server, site)
     {

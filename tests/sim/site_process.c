@@ -6,13 +6,12 @@
 
 #include "base/check.h"
 #include "engine/paxos/member.h"
-#include "engine/wal/restored.h"
 #include "node/datadir/notes.h"
 #include "node/datadir/replace.h"
 #include "node/run/members_writer.h"
+#include "node/start/directory.h"
 #include "node/start/recover.h"
 #include "node/start/restore.h"
-#include "node/start/state_file.h"
 #include "sim/site_etcd.h"
 
 #include <stdio.h>
@@ -76,6 +75,7 @@ void site_list_nodes(struct site *site, struct site_server *server)
         settings->node_index = settings->node_count;
         list_node(settings, server->machine);
     }
+    settings->awaits_bootstrap = site->waits || settings->is_join_only;
     settings->own_written = settings->nodes[settings->node_index];
 }
 
@@ -104,12 +104,15 @@ static bool was_interrupted(struct site *site, struct site_server *server)
 
 /* ---- replacements ---- */
 
-static bool
-recover(struct site *site, struct site_server *server, const struct settings *settings)
+static bool recover(struct site *site,
+                    struct site_server *server,
+                    const struct settings *settings,
+                    const struct bootstrap_order *order)
 {
     struct offline_replay survivor = {0};
     struct recover_job job = {settings, &server->machine->files, &survivor,
-                              .chance.wall_us = WALL_US + site->world->now_us};
+                              .chance.wall_us = WALL_US + site->world->now_us,
+                              .order = order};
     struct error why;
     job.chance.incarnation = machines_draw_id(&site->machines);
     job.chance.cluster = machines_draw_id(&site->machines);
@@ -126,28 +129,29 @@ bool site_force(struct site *site, struct site_server *server)
     site_judge_new_files(site, server);
     site_judge_old_files(site, server);
     maybe_interrupt(site, server);
-    bool is_done = recover(site, server, &server->settings);
+    bool is_done = recover(site, server, &server->settings, NULL);
     site->counts->forced += is_done;
     return !was_interrupted(site, server) && is_done;
 }
 
-static bool write_backup(const struct files *stage, void *context, struct error *out_why)
+/* As order_restore() in node/start/order.c. */
+static bool restore(struct site *site, struct site_server *server)
 {
-    struct site *site = context;
-    const struct files files = sim_disk_files(site->backup);
-    struct offline_replay backup;
-    CHECK(offline_replay_read_files(&files, &backup, out_why) == 0);
-    backup.head.digest = backup.head.state;
-    backup.head.digest.high ^= site->backup_number;
-    restore_prepare(backup.kv, &backup.head, "", ORIGIN_JUMP_BY_CLOCK);
-    struct wal_base base = snapshot_base_of(&backup.head);
-    base.origin = backup.head.cluster_id;
-    bool is_written =
-        note_write(stage, RESTORED_NOTE_NAME, "from the backup") == 0 &&
-        restored_format_cleared(stage, &base, machines_draw_id(&site->machines)) == 0 &&
-        state_file_write(stage, backup.kv, &backup.head, out_why);
-    kv_destroy(&backup.kv);
-    return is_written;
+    const struct bootstrap_order *order = &server->process.found.peer_facts.order;
+    const struct files *files = &server->machine->files;
+    const struct restore_order options =
+        restore_order_of(order, WALL_US + site->world->now_us);
+    struct backup backup = {0};
+    struct error why;
+    bool is_read = site_read_backup(site, order, &backup);
+    for (uint32_t i = 0; i < SITE_WRITES_MAX; i++) {
+        server->restored.has[i] = i <= site->write_count && site_has_write(backup.kv, i);
+    }
+    facts_of(server)[WAS_FAILURE] |=
+        !is_read || restore_replace(&server->process.settings, files, &backup, &options,
+                                    machines_draw_id(&site->machines), &why) != 0;
+    backup_fini(&backup);
+    return datadir_settle(files, &(struct datadir_name){}) == 0;
 }
 
 static bool
@@ -155,27 +159,28 @@ replace_files(struct site *site, struct site_server *server, enum start_action a
 {
     struct site_process *process = &server->process;
     const struct files *files = &server->machine->files;
-    struct datadir_change change = {.fate = FATE_DROP, .context = site};
+    const struct peer_facts *known = &process->found.peer_facts;
     struct error why;
     if (action == DO_RECOVER) {
-        facts_of(server)[WAS_FAILURE] |= !recover(site, server, &process->settings);
+        facts_of(server)[WAS_FAILURE] |=
+            !recover(site, server, &process->settings, &known->order);
         return true;
     }
     if (action == DO_IMPORT) {
         return site_etcd_import(site, server);
     }
+    if (action == DO_RESTORE) {
+        return restore(site, server);
+    }
     if (action == DO_SET_ASIDE) {
-        change.fate = FATE_RECOVERY;
-        if (facts_of(server)[SET_OUTSIDER] || process->settings.node_count == 1) {
+        uint64_t survivor = member_name_digest(known->order.survivor);
+        if (member_index_find_node(&process->settings, survivor) == NULL) {
             members_writer_read(files, &process->sources.told);
         }
-    } else if (action == DO_RESTORE) {
-        change.fill = write_backup;
-        process->backup_number = site->backup_number;
-    } else if (action != DO_DISCARD) {
-        return true;
+        return datadir_replace(files, &(struct datadir_change){.fate = FATE_RECOVERY},
+                               &why);
     }
-    return datadir_replace(files, &change, &why);
+    return action != DO_DISCARD || directory_drop(files, "", &why) == ENGINE_EXIT_OK;
 }
 
 static void close_stage(struct site_server *server)
@@ -194,7 +199,6 @@ static bool enter_stage(struct site_server *server)
     struct files stage;
     process->staged = process->settings;
     process->staged.is_join = true;
-    process->staged.restore[0] = process->staged.recover[0] = '\0';
     process->former = process->found.stored_id;
     server->has_stage = datadir_stage(&server->machine->files, &stage) == 0;
     if (server->has_stage) {
@@ -259,6 +263,7 @@ static bool prepare(struct site *site, struct site_server *server)
         return false;
     }
     process->next = DO_NOTHING;
+    found->peer_facts.uploaded_bytes = 0;
     members_writer_read(files, &process->sources.stored);
     facts_of(server)[INDEX_GIVEN] = process->sources.has_new_index = process->is_reseated;
     if (process->is_reseated) {
@@ -289,6 +294,7 @@ static bool take_seat(struct site *site,
             facts_of(server)[PORT_DIALED] |= site_dials(&site->servers[i], server);
         }
     }
+    process->seating.joins |= process->plan.action == DO_WAIT;
     return !server->has_exited;
 }
 
@@ -311,12 +317,9 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
     settings.never_founds = facts[SET_ETCD] && facts[SET_JOIN];
     settings.is_unlisted = process->settings.is_unlisted;
     settings.core.member_count = seating->member_count;
-    settings.core.restores =
-        facts[SET_RESTORE] || (process->plan.action != DO_FOUND && !facts[DISK_CONFIG] &&
-                               !facts[DISK_RESTORED]);
+    settings.core.awaits_order = process->plan.action != DO_FOUND && !facts[DISK_CONFIG];
     settings.core.is_restored |=
-        origin_is_restored_cluster(recovery->core.config.cluster_id) &&
-        recovery->base.slot > 0;
+        origin_is_restored_cluster(recovery->core.config.cluster_id);
     memcpy(settings.core.names, seating->names, sizeof seating->names);
     settings.rejoin.is_replaced = facts[DISK_REPLACED];
     if (facts[WAS_STAGED]) {
@@ -326,6 +329,7 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
     site_judge_run(server, &recovery->core.config);
     machine->frame_count = 0; // the connections of the last run are closed
     machine_run(machine, &settings, recovery);
+    peer_facts_resume_order(&server->process.found.peer_facts, site->world->now_us / MS);
 }
 
 static void open_log(struct site *site, struct site_server *server)
@@ -426,18 +430,30 @@ static void halt(struct site *site, struct site_server *server, uint32_t reason)
     }
 }
 
+static void found_cluster(struct site *site, struct site_server *server)
+{
+    struct replica *replica = server->machine->replica;
+    const struct paxos_id id = restore_draw_cluster_id(
+        replica_settings_of(replica)->core.origin,
+        server->process.found.source.predecessor, kv_revision(replica_state(replica)),
+        WALL_US + site->world->now_us, machines_draw_id(&site->machines));
+    replica_found(replica, id);
+    site_judge_turn(site, server);
+}
+
 static void take_step(struct site *site, struct site_server *server, uint64_t now_ms)
 {
     struct site_process *process = &server->process;
-    bool *facts = facts_of(server);
     process->watch_ms = now_ms + WATCH_EVERY_MS;
-    if (facts[SET_RESTORE] && !facts[DISK_CONFIG]) {
-        facts[FILES_CHANGED] = process->backup_number != site->backup_number;
-        facts[FILES_BAD] = site->backup_number == 0;
-    }
     enum start_action action = site_step(site, server, START_RUNNING);
     CHECK(disk_facts_note(&process->found, &server->machine->files, &process->plan) == 0);
-    if (server->has_exited || action >= DO_RESTART) {
+    if (!facts_of(server)[ORDER_RESTORE]) {
+        process->found.peer_facts.uploaded_bytes = 0;
+    }
+    if (action == DO_FOUND) {
+        site_judge_plan(site, server);
+        found_cluster(site, server);
+    } else if (server->has_exited || action >= DO_RESTART) {
         site_judge_plan(site, server);
         process->next = action;
         end_run(server, !server->has_exited);

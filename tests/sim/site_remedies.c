@@ -3,6 +3,8 @@
 
 #include "engine/paxos/member.h"
 
+#define COMMAND_US (10 * SECOND)
+
 const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_serving)
 {
     const struct site_cluster *winner = NULL;
@@ -35,7 +37,7 @@ lead_to(struct site *site, struct site_server *server, const struct site_cluster
     server->listed = site_mask_used(site);
     server->settings.is_join = true;
     server->settings.is_join_only = cluster != NULL;
-    site_clear_settings(site, server);
+    site_restart(site, server);
 }
 
 static struct site_server *find_survivor(struct site *site)
@@ -71,27 +73,26 @@ static void begin_again(struct site *site)
             site_wipe(site, server);
             lead_to(site, server, NULL);
         }
+        (void)site_command(site, &(struct bootstrap_order){.kind = BOOTSTRAP_FOUND},
+                           site_mask_used(site), COMMAND_US);
         return;
     }
     const struct site_cluster *cluster = survivor->cluster;
-    struct error value = site_name_survivor(survivor, cluster->id);
     bool waits =
-        survivor->process.plan.warnings[WARNING_OF_RECOVER] == WHY_RECOVER_NO_EVIDENCE;
-    site_add_given_up(site, waits ? ~site_bit_of(site, survivor) : 0, &value);
+        survivor->process.plan.warnings[WARNING_OF_BOOTSTRAP] == WHY_RECOVER_NO_EVIDENCE;
+    const struct bootstrap_order order =
+        site_order_recovery(site, survivor, waits ? ~site_bit_of(site, survivor) : 0);
     EACH(server, site)
     {
         lead_to(site, server, cluster);
     }
-    site_pass(site, 2 * SECOND); // a start without the setting, in case it is outlived
-    EACH(server, site)
-    {
-        site_set_recover(site, server, value.text);
-    }
+    (void)site_command(site, &order, site_mask_used(site), COMMAND_US);
 }
 
 void site_remedy(struct site *site, struct site_server *unused)
 {
     (void)unused;
+    site_end_commands(site);
     uint32_t serving = 0;
     const struct site_cluster *winner = site_find_winner(site, &serving);
     EACH(server, site)

@@ -21,8 +21,8 @@ static const char *const ACTION_NAMES[SITE_ACTIONS] = {
     [DO_IMPORT] = "import",
     [DO_ASK_PORT] = "ask port",
     [DO_FOUND] = "found",
+    [DO_WAIT] = "wait",
     [DO_NOTE_OUTLIVED] = "note outlived",
-    [DO_NOTE_STAYED] = "note stayed",
     [DO_YIELD] = "yield",
     [DO_RESTART] = "restart",
     [DO_DISCARD] = "discard",
@@ -77,12 +77,16 @@ void starts_print_counts(void)
     }
     print_count("world", "crashes inside a replacement", counts.interrupted);
     print_count("world", "recoveries by --force", counts.forced);
-    print_count("world", "recoveries by evidence", counts.by_evidence);
+    print_count("world", "orders that found", counts.ordered[BOOTSTRAP_FOUND]);
+    print_count("world", "orders that restore", counts.ordered[BOOTSTRAP_RESTORE]);
+    print_count("world", "orders that recover", counts.ordered[BOOTSTRAP_RECOVER]);
+    print_count("world", "requests that meet another order", counts.busy);
+    print_count("world", "orders repeated after faults", counts.repeated);
     print_count("world", "notes of a successor deleted", counts.undone);
     print_count("world", "drills", counts.drills);
     print_count("world", "acknowledged writes", counts.acknowledged);
     print_count("world", "writes that etcd acknowledged", counts.by_etcd);
-    print_count("world", "copies of writes that server/recover gave up", counts.given_up);
+    print_count("world", "copies of writes that a recovery gave up", counts.given_up);
 }
 
 /* ---- a seed ---- */
@@ -98,6 +102,7 @@ static void begin(struct site *site, uint32_t count)
     machines->snapshot_slots = random_permille(&site->random, 500) ? 40 : 0;
     machines->idle_heartbeat_ms = 200;
     machines->patience_min_ms = 150;
+    site->waits = random_permille(&site->random, 850);
     bool joins = random_permille(&site->random, 800);
     bool rejoins = random_permille(&site->random, 600) && count > 1;
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
@@ -115,6 +120,7 @@ static void begin(struct site *site, uint32_t count)
 static void operate_swap(struct site *site)
 {
     site->etcd = alloc_zeroed(1, sizeof *site->etcd);
+    site->waits = false;
     site->machines.hooks.answer = site_take_swap_answer;
     site->machines.hooks.stored = site_etcd_finish;
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
@@ -134,7 +140,9 @@ static bool run(struct world *world,
     random_init(&site->random, seed, 90);
     site->world = world;
     site->counts = &counts;
-    site->backup = sim_disk_new(seed, DISK_BYTES);
+    for (size_t i = 0; i < SITE_BACKUPS; i++) {
+        site->backups[i].disk = sim_disk_new(seed, DISK_BYTES);
+    }
     site->scratch = sim_disk_new(seed, DISK_BYTES);
     world->swarm.node_count =
         FOUNDERS[random_below(&site->random, sizeof FOUNDERS / sizeof *FOUNDERS)];
@@ -150,7 +158,9 @@ static bool run(struct world *world,
         free(site->clusters[i]);
     }
     machines_fini(&site->machines);
-    sim_disk_destroy(&site->backup);
+    for (size_t i = 0; i < SITE_BACKUPS; i++) {
+        sim_disk_destroy(&site->backups[i].disk);
+    }
     sim_disk_destroy(&site->scratch);
     free(site->etcd);
     free(site);

@@ -138,7 +138,7 @@ static void a_path_that_would_be_misread_is_refused(void **state)
     const struct settings_source file = {.file = "one.cfg"};
     assert_refused(LOAD("DATA=~"), "not expanded");
     assert_refused(LOAD("SECRET=$HOME/secret"), "not expanded");
-    assert_refused(LOAD("RESTORE=/backups/$(DAY)"), "not expanded");
+    assert_refused(LOAD("DATA=/volumes/$(POD)"), "not expanded");
     assert_refused(LOAD_WITH(SOURCE(.data = "~/data"), "ETCD="), "not expanded");
     assert_int_equal(LOAD("NAME=$5", "DATA=./~"), 0);
     scratch_write("one.cfg", "server\n    tls\n        key = ~/key\n");
@@ -346,6 +346,41 @@ static void only_an_empty_max_level_is_accepted(void **state)
                    "level.cfg:2: cluster/max-level is no longer supported");
 }
 
+static void a_removed_order_is_only_noted(void **state)
+{
+    (void)state;
+    const struct settings_source file = {.file = "one.cfg"};
+    assert_int_equal(LOAD("RESTORE=", "RECOVER="), 0);
+    assert_false(settings.has_removed_order);
+    assert_int_equal(LOAD("RESTORE=/backup"), 0);
+    assert_true(settings.has_removed_order);
+    assert_int_equal(LOAD("RECOVER=n1:0123"), 0);
+    assert_true(settings.has_removed_order);
+    scratch_write("one.cfg", "server\n    restore = \"\"\n    recover = \"\"\n");
+    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
+    assert_false(settings.has_removed_order);
+    scratch_write("one.cfg", "server\n    restore = backup\n    recover = \"\"\n");
+    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
+    assert_true(settings.has_removed_order);
+}
+
+static void only_a_loopback_node_or_a_trial_founds_by_itself(void **state)
+{
+    (void)state;
+    assert_int_equal(LOAD("ETCD="), 0);
+    assert_false(settings.awaits_bootstrap);
+    assert_int_equal(LOAD("JOIN=only"), 0);
+    assert_true(settings.awaits_bootstrap);
+    assert_int_equal(LOAD("INSECURE=1"), 0);
+    assert_true(settings.awaits_bootstrap);
+    assert_int_equal(LOAD("SECRET=secret"), 0);
+    assert_true(settings.awaits_bootstrap);
+    assert_int_equal(LOAD("TRIAL=1"), 0);
+    assert_true(settings.is_insecure && !settings.awaits_bootstrap);
+    assert_refused(LOAD("TRIAL=1", "SECRET=secret"), "a single node without a secret");
+    assert_refused(LOAD("TRIAL=1", "NODES=kv-1,kv-2,kv-3"), "a single node without");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -366,6 +401,8 @@ int main(void)
         cmocka_unit_test(a_list_of_one_takes_the_variables_of_a_longer_one),
         cmocka_unit_test(a_single_node_does_not_depend_on_the_host_name),
         cmocka_unit_test(a_command_skips_no_variable_that_may_name_its_cluster),
+        cmocka_unit_test(a_removed_order_is_only_noted),
+        cmocka_unit_test(only_a_loopback_node_or_a_trial_founds_by_itself),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

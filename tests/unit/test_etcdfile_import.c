@@ -202,12 +202,15 @@ static void several_passes_find_the_same_rows_as_one(void **state)
 
 /* ---- watchers and the jump ---- */
 
+#define NOW_US ((uint64_t)1800000000 * 1000 * 1000)
+
 static void enter_cluster(uint64_t jump)
 {
     assert_int_equal(read_file(), 0);
     restore_prepare(backup.kv, &backup.head, "", jump);
-    struct paxos_id id = origin_draw_cluster_id(backup.head.cluster_id, 1, UINT64_MAX / 2,
-                                                (struct paxos_id){UINT64_MAX, 5});
+    struct paxos_id id =
+        origin_draw_cluster_id(backup.head.cluster_id, kv_revision(backup.kv), NOW_US,
+                               (struct paxos_id){UINT64_MAX, 5});
     assert_false(origin_is_one(id));
     assert_int_equal(origin_has_chosen_jump(id), jump != ORIGIN_JUMP_BY_CLOCK);
     origin_enter_cluster(backup.kv, id);
@@ -228,7 +231,7 @@ static void deletions_after_the_mark_survive_only_a_jump_of_zero(void **state)
     assert_int_equal(kv_revision(backup.kv), 112);
     assert_int_equal(kv_forgotten_revision(backup.kv), 111);
     enter_cluster(ORIGIN_JUMP_BY_CLOCK);
-    assert_true(kv_revision(backup.kv) >= 12 + ORIGIN_REVISION_GAP);
+    assert_int_equal(kv_revision(backup.kv), origin_next_revision(12, NOW_US));
 }
 
 static void the_deletions_of_the_mark_are_kept_if_etcd_has_kept_them_all(void **state)
@@ -288,7 +291,7 @@ static void a_deletion_that_cannot_be_kept_is_counted_as_forgotten(void **state)
 static void each_jump_has_its_own_origin(void **state)
 {
     (void)state;
-    const uint64_t jumps[] = {0, 1, ORIGIN_REVISION_GAP, ORIGIN_JUMP_BY_CLOCK};
+    const uint64_t jumps[] = {0, 1, ORIGIN_REVISION_MAX, ORIGIN_JUMP_BY_CLOCK};
     for (size_t i = 0; i < 4; i++) {
         struct paxos_id origin = origin_of((struct cs_digest){1, 2}, "", jumps[i]);
         assert_true(origin_is_one(origin));
@@ -299,7 +302,7 @@ static void each_jump_has_its_own_origin(void **state)
     }
 }
 
-static void a_file_of_etcd_makes_no_jump_unless_it_is_told_to(void **state)
+static void a_restore_needs_a_jump_in_range_or_a_clock_that_is_set(void **state)
 {
     (void)state;
     struct restored restored;
@@ -310,6 +313,10 @@ static void a_file_of_etcd_makes_no_jump_unless_it_is_told_to(void **state)
     assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 2);
     assert_int_equal(access("plain", F_OK), -1);
     order.has_jump = false;
+    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 2);
+    assert_non_null(strstr(error.text, "Set the clock"));
+    assert_int_equal(access("plain", F_OK), -1);
+    order.wall_us = NOW_US;
     assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 0);
     assert_int_equal(restored.revision, 12);
 }
@@ -500,7 +507,7 @@ int main(void)
         TEST(the_deletions_of_the_mark_are_kept_if_etcd_has_kept_them_all),
         TEST(a_deletion_that_cannot_be_kept_is_counted_as_forgotten),
         TEST(each_jump_has_its_own_origin),
-        TEST(a_file_of_etcd_makes_no_jump_unless_it_is_told_to),
+        TEST(a_restore_needs_a_jump_in_range_or_a_clock_that_is_set),
         TEST(only_current_keys_can_be_obstacles_and_all_are_counted),
         TEST(accounts_are_carried_over_and_count_for_the_origin),
         TEST(users_and_roles_beyond_the_limits_are_named),

@@ -12,12 +12,12 @@
 #define SECOND_US ((uint64_t)1000 * 1000)
 #define DAY_US    (86400 * SECOND_US)
 #define NOW_US    (1800000000 * SECOND_US)
+#define YEAR_US   (365 * DAY_US)
+#define DIGITS_14 (100000 * BILLION) // the first number with more
 #define BILLION   ((uint64_t)1000 * 1000 * 1000)
 
 struct attempt {
     uint64_t revision; // of the file
-    const char *word;
-    uint64_t site;
     uint64_t wall_us;
     uint64_t chance;
 };
@@ -33,21 +33,20 @@ static struct start begin(struct attempt attempt)
     const struct paxos_id random = {.high = attempt.chance * 0x9e3779b97f4a7c15u,
                                     .low = attempt.chance * 0xc2b2ae3d27d4eb4fu};
     const struct command open = {.op.number = OP_SESSION};
-    struct paxos_id origin =
-        origin_of(file, attempt.word != NULL ? attempt.word : "", ORIGIN_JUMP_BY_CLOCK);
+    struct paxos_id origin = origin_of(file, "", ORIGIN_JUMP_BY_CLOCK);
     struct paxos_id id =
-        origin_draw_cluster_id(origin, attempt.site, attempt.wall_us, random);
+        origin_draw_cluster_id(origin, attempt.revision, attempt.wall_us, random);
     struct response response;
     struct kv *kv = kv_new();
     assert_true(origin_is_one(origin));
     assert_false(origin_is_one(id));
-    kv_leave_cluster(kv, attempt.revision + ORIGIN_REVISION_GAP, 0);
+    kv_leave_cluster(kv, attempt.revision, 0);
     origin_enter_cluster(kv, id);
     struct start start = {.revision = kv_revision(kv)};
     kv_apply(kv, &open, 1, &response);
     start.session = response.session;
     kv_destroy(&kv);
-    assert_true(start.revision >= attempt.revision + 1000 * BILLION);
+    assert_true(start.revision > attempt.revision);
     return start;
 }
 
@@ -67,51 +66,75 @@ static void a_later_attempt_begins_above_all_revisions_of_an_earlier_one(void **
         attempt.wall_us += 10 * SECOND_US;
         attempt.chance = 2;
         struct start second = begin(attempt);
-        assert_int_equal(second.revision - first.revision, 20 * 1000 * 1000);
+        assert_int_equal(second.revision - first.revision, 1000 * 1000);
         assert_true(distance(first.session, second.session) > BILLION);
     }
 }
 
-static void clusters_side_by_side_begin_far_apart(void **state)
-{
-    (void)state;
-    uint64_t plain = begin((struct attempt){.wall_us = NOW_US}).revision;
-    uint64_t worded = begin((struct attempt){.wall_us = NOW_US, .word = "test"}).revision;
-    uint64_t moved = begin((struct attempt){.wall_us = NOW_US, .site = 1}).revision;
-    assert_true(distance(plain, worded) > 10 * BILLION);
-    assert_true(distance(plain, moved) > 10 * BILLION);
-}
+// The clock is at 6.4 * 10^12. The larger ones were restored by 0.10.0, or with a chosen jump.
+static const uint64_t STATES[] = {0,
+                                  17,
+                                  6000 * BILLION,
+                                  7000 * BILLION,
+                                  60000 * BILLION,
+                                  99000 * BILLION,
+                                  DIGITS_14,
+                                  130000 * BILLION,
+                                  ORIGIN_REVISION_MAX};
 
-static void chance_stands_in_for_a_clock_that_is_not_set(void **state)
+static void the_next_revision_rises_with_the_clock_from_any_state(void **state)
 {
     (void)state;
-    uint64_t first = begin((struct attempt){.wall_us = 5, .chance = 1}).revision;
-    uint64_t second = begin((struct attempt){.wall_us = 5, .chance = 2}).revision;
-    assert_true(distance(first, second) > 10 * BILLION);
-}
-
-static void revisions_stay_exact_in_json_after_450_restores_with_any_clock(void **state)
-{
-    (void)state;
-    const uint64_t clocks[] = {0, NOW_US, NOW_US + DAY_US * 365 * 69, UINT64_MAX / 2};
-    for (size_t i = 0; i < 4; i++) {
-        struct attempt attempt = {.wall_us = clocks[i]};
-        for (int k = 0; k < 450; k++) {
-            attempt.chance++;
-            attempt.site++;
-            attempt.revision = begin(attempt).revision;
+    for (size_t i = 0; i < sizeof STATES / sizeof *STATES; i++) {
+        uint64_t last = STATES[i];
+        for (uint64_t us = NOW_US; us < NOW_US + 30 * DAY_US; us += DAY_US) {
+            uint64_t next = origin_next_revision(STATES[i], us);
+            assert_true(next >= last + 50 * 1000 * 1000); // the writes of a day
+            last = next;
         }
-        assert_true(attempt.revision < (uint64_t)1 << 53);
     }
+}
+
+static void the_next_revision_has_14_digits_unless_the_state_has_more(void **state)
+{
+    (void)state;
+    for (uint64_t us = NOW_US; us < NOW_US + 29 * YEAR_US; us += YEAR_US) {
+        for (uint64_t revision = 0; revision < DIGITS_14; revision += 997 * BILLION) {
+            assert_in_range(origin_next_revision(revision, us), revision + 1,
+                            DIGITS_14 - 1);
+        }
+    }
+    assert_int_equal(origin_next_revision(DIGITS_14 - 2, NOW_US), DIGITS_14 - 1);
+}
+
+static void a_cluster_begins_at_the_next_revision(void **state)
+{
+    (void)state;
+    for (size_t i = 0; STATES[i] < ORIGIN_REVISION_MAX; i++) {
+        const struct attempt attempt = {.revision = STATES[i], .wall_us = NOW_US};
+        assert_int_equal(begin(attempt).revision,
+                         origin_next_revision(STATES[i], NOW_US));
+    }
+    const struct attempt largest = {.revision = ORIGIN_REVISION_MAX, .wall_us = NOW_US};
+    assert_true(begin(largest).revision < (uint64_t)1 << 53);
+}
+
+static void a_clock_before_the_release_is_not_set(void **state)
+{
+    (void)state;
+    assert_true(origin_is_clock_set(NOW_US));
+    assert_false(origin_is_clock_set(NOW_US - YEAR_US));
+    assert_false(origin_is_clock_set(0));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_later_attempt_begins_above_all_revisions_of_an_earlier_one),
-        cmocka_unit_test(clusters_side_by_side_begin_far_apart),
-        cmocka_unit_test(chance_stands_in_for_a_clock_that_is_not_set),
-        cmocka_unit_test(revisions_stay_exact_in_json_after_450_restores_with_any_clock),
+        cmocka_unit_test(the_next_revision_rises_with_the_clock_from_any_state),
+        cmocka_unit_test(the_next_revision_has_14_digits_unless_the_state_has_more),
+        cmocka_unit_test(a_cluster_begins_at_the_next_revision),
+        cmocka_unit_test(a_clock_before_the_release_is_not_set),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

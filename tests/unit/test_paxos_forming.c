@@ -2,6 +2,7 @@
 #include "unit/support/paxos_rig.h"
 
 #include "engine/paxos/member.h"
+#include "engine/replica/origin.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -297,28 +298,87 @@ static void one_seat_alone_forms_at_once(void **state)
     paxos_rig_fini(&rig);
 }
 
-static void empty_directory_that_awaits_a_restore_forms_no_cluster(void **state)
+/* ---- orders (C11) ---- */
+
+static const struct paxos_id ORDERED = {.high = 71, .low = 72};
+
+static void make_waiting(struct paxos_rig *rig, uint32_t seat, struct paxos_id origin)
+{
+    paxos_rig_init(rig, seat, 3);
+    rig->recovered.config = (struct paxos_config){0};
+    rig->recovered.block = 0;
+    rig->settings.awaits_order = true;
+    rig->settings.origin = origin;
+    paxos_rig_start(rig);
+}
+
+static void meet_showing(struct paxos_rig *rig, uint32_t author, struct paxos_id id)
+{
+    struct paxos_message message = paxos_rig_hello_reply(rig, author);
+    message.cluster_id = message.hello_reply.author_cluster_id = id;
+    message.hello_reply.known_incarnation = (struct paxos_id){0};
+    paxos_rig_receive(rig, &message);
+}
+
+/* True if the node has a Config afterwards. */
+static bool order(struct paxos_rig *rig, struct paxos_id id)
+{
+    paxos_rig_step(rig,
+                   &(struct paxos_event){.type = PAXOS_EVENT_FOUND, .cluster_id = id});
+    return paxos_config_of(rig->core)->member_count > 0;
+}
+
+static void a_waiting_node_founds_only_in_the_step_of_an_order(void **state)
 {
     (void)state;
-    for (uint32_t seat = 0; seat < 2; seat++) {
+    struct paxos_rig rig;
+    make_waiting(&rig, 0, (struct paxos_id){0});
+    meet(&rig, 1);
+    assert_false(order(&rig, ORDERED));
+    meet(&rig, 2);
+    paxos_rig_wait(&rig, 500);
+    assert_int_equal(rig.view.last_token, 0);
+    struct paxos_message hello = paxos_rig_hello(&rig, 2);
+    paxos_rig_receive(&rig, &hello);
+    assert_true(id_is_awaited(
+        paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 2)->hello_reply.author_cluster_id));
+    meet_showing(&rig, 2, PAXOS_ORIGIN_AWAITED);
+    assert_true(order(&rig, ORDERED));
+    assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_CONFIG);
+    paxos_rig_persisted(&rig);
+    (void)order(&rig, (struct paxos_id){.high = 81, .low = 82});
+    assert_true(id_equal(paxos_config_of(rig.core)->cluster_id, ORDERED));
+    paxos_rig_fini(&rig);
+}
+
+static void another_seat_ignores_the_order_and_takes_the_config(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    make_waiting(&rig, 1, (struct paxos_id){0});
+    meet_showing(&rig, 0, PAXOS_ORIGIN_AWAITED);
+    meet_showing(&rig, 2, PAXOS_ORIGIN_AWAITED);
+    assert_false(order(&rig, ORDERED));
+    const struct paxos_config config = sample_config();
+    struct paxos_message message = form(&rig, PAXOS_FORM, 0, &config);
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_CONFIG);
+    paxos_rig_fini(&rig);
+}
+
+static void an_order_mixes_no_empty_and_restored_directories(void **state)
+{
+    (void)state;
+    const struct paxos_id origin = origin_of((struct cs_digest){1, 2}, "", 0);
+    const struct paxos_id shown[] = {PAXOS_ORIGIN_AWAITED, origin};
+    for (size_t own = 0; own < 2; own++) {
         struct paxos_rig rig;
-        paxos_rig_init(&rig, seat, 3);
-        rig.recovered.config = (struct paxos_config){0};
-        rig.recovered.block = 0;
-        rig.settings.awaits_order = true;
-        paxos_rig_start(&rig);
-        meet(&rig, 1 - seat);
-        meet(&rig, 2);
-        const struct paxos_config config = sample_config();
-        struct paxos_message message = form(&rig, PAXOS_FORM, 0, &config);
-        paxos_rig_receive(&rig, &message);
-        paxos_rig_wait(&rig, 500);
-        assert_int_equal(rig.view.last_token, 0);
-        message = paxos_rig_hello(&rig, 2);
-        paxos_rig_receive(&rig, &message);
-        const struct paxos_message *reply =
-            paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 2);
-        assert_true(id_is_awaited(reply->hello_reply.author_cluster_id));
+        make_waiting(&rig, 0, own == 0 ? (struct paxos_id){0} : origin);
+        meet_showing(&rig, 1, shown[own]);
+        meet_showing(&rig, 2, shown[1 - own]);
+        assert_false(order(&rig, ORDERED));
+        meet_showing(&rig, 2, shown[own]);
+        assert_true(order(&rig, ORDERED));
         paxos_rig_fini(&rig);
     }
 }
@@ -337,8 +397,10 @@ int main(void)
         cmocka_unit_test(who_forgot_even_its_configuration_has_gone_back_in_time),
         cmocka_unit_test(directory_emptied_before_its_config_is_no_twin),
         cmocka_unit_test(twins_halt_before_they_have_a_config),
-        cmocka_unit_test(empty_directory_that_awaits_a_restore_forms_no_cluster),
         cmocka_unit_test(one_seat_alone_forms_at_once),
+        cmocka_unit_test(a_waiting_node_founds_only_in_the_step_of_an_order),
+        cmocka_unit_test(another_seat_ignores_the_order_and_takes_the_config),
+        cmocka_unit_test(an_order_mixes_no_empty_and_restored_directories),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

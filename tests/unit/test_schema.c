@@ -144,7 +144,7 @@ static void an_unknown_key_near_to_nothing_gets_the_list(void **state)
     assert_refused(
         "server\n    frobnicate\n",
         "three.cfg:2: unknown key \"frobnicate\" in server; valid keys: data, join, "
-        "restore, recover, bump-revision, rejoin, heartbeat, "
+        "trial, bump-revision, rejoin, heartbeat, "
         "watch-progress-notify-interval, threads, http, tls, "
         "log, limits");
 }

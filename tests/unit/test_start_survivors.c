@@ -1,5 +1,4 @@
-/* The value of server/recover, the choice of a survivor, and the mark of a recovery (Z13). */
-#include "config/recovery.h"
+/* The choice of a survivor, and the mark of a recovery (Z13). */
 #include "engine/replica/origin.h"
 #include "node/start/decision/peer_facts.h"
 
@@ -8,8 +7,6 @@
 #include <stddef.h>
 
 #include <cmocka.h>
-
-#define ID "0123456789abcdefFEDCBA9876543210"
 
 /* Compares with a log of round 5, length 20 and decided slot 10. */
 static bool is_newer(uint32_t round, cs_slot length, cs_slot decided)
@@ -48,33 +45,16 @@ static void a_recovered_id_names_its_predecessor_and_keeps_its_revisions(void **
     assert_false(origin_is_successor((struct paxos_id){0}, lost));
 }
 
-static void a_value_is_a_name_and_a_whole_id(void **state)
+static void only_a_whole_name_is_given_up(void **state)
 {
     (void)state;
-    static const char *const BAD[] = {
-        "n1",         "n1:",        ":" ID,
-        ID,           "n1:" ID "0", "n1:0123",
-        "n 1:" ID,    "n1:" ID " ", "n1:00000000000000000000000000000000",
-        ID ID ":" ID,
-    };
-    struct recovery_value value;
-    struct error error;
-    assert_true(recovery_parse("127.0.0.1:4000:" ID, &value));
-    assert_string_equal(value.node, "127.0.0.1:4000");
-    assert_int_equal(value.id_high, 0x0123456789abcdef);
-    assert_int_equal(value.id_low, 0xfedcba9876543210);
-    assert_null(value.given_up);
-    assert_true(recovery_parse("n1:" ID ":", &value));
-    assert_string_equal(value.given_up, "");
-    assert_false(recovery_gives_up(&value, ""));
-    assert_true(recovery_parse("[::1]:1:" ID ":n22,[::1]:2", &value));
-    assert_string_equal(value.node, "[::1]:1");
-    assert_true(recovery_gives_up(&value, "n22") && recovery_gives_up(&value, "[::1]:2"));
-    assert_false(recovery_gives_up(&value, "n2"));
-    assert_true(recovery_check("", &error));
-    for (size_t i = 0; i < sizeof BAD / sizeof *BAD; i++) {
-        assert_false(recovery_check(BAD[i], &error));
-    }
+    assert_true(bootstrap_lists("n22,[::1]:2", "n22"));
+    assert_true(bootstrap_lists("n22,[::1]:2", "[::1]:2"));
+    assert_false(bootstrap_lists("n22,[::1]:2", "n2"));
+    assert_false(bootstrap_lists("n2", "n22"));
+    // A member whose name is not known yet has the empty one.
+    assert_false(bootstrap_lists("", ""));
+    assert_false(bootstrap_lists("n1,,n2,", ""));
 }
 
 int main(void)
@@ -82,7 +62,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(survivors_are_compared_by_the_rule_of_the_manual),
         cmocka_unit_test(a_recovered_id_names_its_predecessor_and_keeps_its_revisions),
-        cmocka_unit_test(a_value_is_a_name_and_a_whole_id),
+        cmocka_unit_test(only_a_whole_name_is_given_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static uint64_t seed;
 
 static bool is_note(enum start_action action)
 {
-    return action == DO_NOTHING || action == DO_NOTE_OUTLIVED || action == DO_NOTE_STAYED;
+    return action == DO_NOTHING || action == DO_NOTE_OUTLIVED;
 }
 
 /* The input holds until the node does more than take notes. */
@@ -31,9 +31,8 @@ static void decide(enum start_phase phase)
     memcpy(start.facts, is, sizeof is);
     for (waited_ms = 0;; waited_ms += STEP_MS) {
         plan = start_step(&start, phase, BEGIN_MS + waited_ms);
-        start.facts[DISK_STAYED] |= plan.action == DO_NOTE_STAYED;
         if (phase != START_RUNNING || !is_note(plan.action) ||
-            waited_ms > START_SILENCE_MS) {
+            waited_ms > START_LISTEN_MS) {
             return;
         }
     }
@@ -41,16 +40,19 @@ static void decide(enum start_phase phase)
 
 static void add_consequences(void)
 {
-    is[SET_RECOVER] |= is[DISK_LOST] || is[SET_SURVIVOR];
-    is[SET_FORCE] &= !is[SET_RECOVER];
-    is[SET_JOIN] |= is[SET_URL] || is[SET_JOIN_ONLY];
+    is[SET_JOIN] |= is[SET_URL];
     is[DISK_CONFIG] |= is[DISK_STARTED];
+    is[DISK_RESTORED] |= is[DISK_ORDERED];
     is[DISK_UNUSED] &= !is[DISK_STARTED];
     is[DISK_HALTED] |= is[DISK_REMOVED];
     is[DISK_NODE] |= is[DISK_HALTED];
+    is[ORDER_STAGED] &= is[DISK_ORDERED];
+    is[ORDER_RESTORE] |= is[ORDER_UPLOADED] || is[ORDER_STAGED];
+    is[ORDER_FOUNDS] |= is[ORDER_RESTORE];
+    is[ORDER_RECOVER] &= is[DISK_STARTED] && !is[SET_FORCE];
+    is[ORDER_FOLLOW] &= !is[ORDER_RECOVER];
     is[FILES_ETCD] |= is[FILES_SNAP];
-    is[PEERS_RETURNED] &= !is[PEERS_STAY];
-    is[PEERS_QUORUM] |= is[PEERS_LEADER] || is[PEERS_RETURNED];
+    is[PEERS_QUORUM] |= is[PEERS_LEADER];
     is[PEERS_SUCCESSOR] |= is[PEERS_REPLACED];
 }
 
@@ -87,9 +89,12 @@ static bool check_founding(void)
     if (plan.action != DO_FOUND) {
         return false;
     }
-    assert_false(is[DISK_CONFIG] || is[DISK_RESTORED] || is[DISK_KEPT]);
-    assert_false(is[SET_RECOVER] || is[SET_RESTORE] || is[SET_ADOPT] ||
-                 is[SET_JOIN_ONLY]);
+    assert_false(is[DISK_CONFIG] || is[DISK_ORDERED]);
+    if (is[DISK_RESTORED]) {
+        assert_false(is[SELF_NO_CLOCK]);
+        return false;
+    }
+    assert_false(is[SET_WAITS] || is[SET_REMOVED] || is[SET_ADOPT] || is[DISK_KEPT]);
     assert_false(is[FILES_IN_ETCD] && !is[SELF_JOINED]);
     assert_false(is[PORT_DIALED] || (is[SELF_ALONE] && is[WAS_STAGED]));
     assert_true(!is[SELF_ALONE] || is[PORT_ASKED] || is[WAS_RUN]);
@@ -129,7 +134,7 @@ static bool check_as_etcd(void)
     return action == DO_LIST;
 }
 
-static void no_empty_store_begins_over_data_or_during_a_recovery(void **state)
+static void no_store_begins_unasked_over_data_or_on_a_node_that_waits(void **state)
 {
     (void)state;
     EACH(START_AS_ETCD, check_as_etcd, SET_JOIN, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
@@ -137,9 +142,58 @@ static void no_empty_store_begins_over_data_or_during_a_recovery(void **state)
          FILES_IN_NATIVE);
     EACH(START_LOOKED, check_new_directory, DISK_NODE, SET_URL, FILES_IN_ETCD,
          FILES_RENAMED);
-    EACH(START_PLACED, check_founding, DISK_CONFIG, DISK_RESTORED, DISK_KEPT, SET_RECOVER,
-         SET_RESTORE, SET_ADOPT, SET_JOIN_ONLY, FILES_IN_ETCD, SELF_JOINED, SELF_ALONE,
-         PORT_ASKED, PORT_DIALED, WAS_RUN, WAS_STAGED);
+    EACH(START_PLACED, check_founding, DISK_CONFIG, DISK_RESTORED, DISK_ORDERED,
+         DISK_KEPT, SET_WAITS, SET_REMOVED, SET_ADOPT, SELF_NO_CLOCK, FILES_IN_ETCD,
+         SELF_JOINED, SELF_ALONE, PORT_ASKED, PORT_DIALED, WAS_RUN, WAS_STAGED);
+}
+
+static bool check_order(void)
+{
+    if (plan.action != DO_FOUND && plan.action != DO_RESTORE) {
+        return false;
+    }
+    assert_true(is[ORDER_FOUNDS] && is[SELF_FOUNDER]);
+    assert_false(is[DISK_CONFIG] || is[PEERS_DATA] || is[SELF_LEARNER] ||
+                 is[WAS_FAILURE]);
+    if (plan.action == DO_RESTORE) {
+        assert_true(is[ORDER_UPLOADED] && !is[DISK_RESTORED]);
+        return false;
+    }
+    assert_true(is[SELF_FIRST] && is[PEERS_WILLING]);
+    // The cluster has the data that the order names: none, or that backup.
+    assert_int_equal(is[ORDER_RESTORE], is[ORDER_STAGED]);
+    assert_int_equal(is[DISK_RESTORED], is[ORDER_STAGED]);
+    return true;
+}
+
+static void a_running_node_founds_only_what_an_order_names(void **state)
+{
+    (void)state;
+    EACH(START_RUNNING, check_order, ORDER_FOUNDS, ORDER_RESTORE, ORDER_UPLOADED,
+         ORDER_STAGED, DISK_CONFIG, DISK_RESTORED, DISK_ORDERED, SELF_FOUNDER, SELF_FIRST,
+         SELF_LEARNER, PEERS_DATA, PEERS_WILLING, WAS_FAILURE);
+}
+
+static bool check_waiting(void)
+{
+    bool waits = is[SELF_WAITS] && !is[ORDER_FOUNDS] && !is[DISK_CONFIG] &&
+                 !is[DISK_RESTORED] && !is[SELF_LEARNER];
+    assert_false(waits && plan.warnings[WARNING_OF_BOOTSTRAP] == WHY_NONE);
+    assert_false(is[SET_REMOVED] && plan.warnings[WARNING_OF_RECOVER] == WHY_NONE);
+    return waits;
+}
+
+static bool check_member(void)
+{
+    assert_false(is[DISK_CONFIG] && plan.reason == WHY_REMOVED_SETTING);
+    return is[DISK_CONFIG] && is[SET_REMOVED];
+}
+
+static void a_node_says_that_it_waits_and_a_removed_setting_stops_no_member(void **state)
+{
+    (void)state;
+    EACH(START_RUNNING, check_waiting, SELF_WAITS, SET_REMOVED, SET_ADOPT, DISK_KEPT);
+    EACH(START_PLACED, check_member, DISK_CONFIG, SET_REMOVED);
 }
 
 /* ---- dropping files ---- */
@@ -160,32 +214,34 @@ static bool check_dropping(void)
     if (plan.action != DO_DISCARD && plan.action != DO_RESTORE) {
         return false;
     }
-    assert_false(is[DISK_STARTED] || (is[DISK_RESTORED] && !is[DISK_BY_SETTING]));
+    assert_false(is[DISK_STARTED] || (is[DISK_RESTORED] && !is[DISK_ORDERED]));
     assert_true(!is[DISK_CONFIG] || is[DISK_UNUSED] ||
                 (is[PEERS_VOID] && waited_ms >= START_LISTEN_MS));
     return true;
-}
-
-static bool check_restore(void)
-{
-    if (plan.action == DO_RESTORE) {
-        assert_true(is[SET_RESTORE] && is[SELF_FOUNDER] && is[PEERS_WILLING]);
-        assert_false(is[PEERS_DATA] || is[PEERS_LATER] || is[SELF_LEARNER] ||
-                     is[DISK_CONFIG]);
-        assert_true(waited_ms >= START_LISTEN_MS);
-    }
-    return check_dropping() && plan.action == DO_RESTORE;
 }
 
 static void only_files_that_never_voted_are_dropped(void **state)
 {
     (void)state;
     EACH(START_LOCKED, check_dropping, DISK_CONFIG, DISK_STARTED, DISK_UNUSED,
-         DISK_RESTORED, DISK_BY_SETTING, SET_RESTORE, FILES_PENDING, WAS_RUN);
-    EACH(START_RUNNING, check_restore, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
-         DISK_BY_SETTING, SET_RESTORE, SELF_FOUNDER, SELF_LEARNER, PEERS_WILLING,
-         PEERS_DATA, PEERS_LATER, PEERS_VOID, FILES_CHANGED, FILES_PENDING, RANKS_ALL,
-         RANKS_OWN, WAS_STAGED);
+         DISK_RESTORED, DISK_ORDERED, FILES_PENDING, WAS_RUN);
+    EACH(START_RUNNING, check_dropping, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
+         DISK_ORDERED, ORDER_UPLOADED, SELF_FOUNDER, SELF_LEARNER, PEERS_WILLING,
+         PEERS_DATA, PEERS_VOID, ORDER_STAGED, FILES_PENDING, RANKS_ALL, RANKS_OWN,
+         WAS_STAGED);
+}
+
+static bool check_abandoned(void)
+{
+    bool is_copy = is[DISK_ORDERED] && !is[DISK_CONFIG] && !is[ORDER_STAGED];
+    assert_true(!is_copy || plan.action == DO_DISCARD);
+    return is_copy;
+}
+
+static void a_staged_backup_ends_with_its_order(void **state)
+{
+    (void)state;
+    EACH(START_RUNNING, check_abandoned, DISK_ORDERED, ORDER_FOUNDS, ORDER_RESTORE);
 }
 
 /* ---- recoveries ---- */
@@ -193,10 +249,7 @@ static void only_files_that_never_voted_are_dropped(void **state)
 static bool check_recovery(void)
 {
     if (plan.action == DO_SET_ASIDE) {
-        assert_true(is[DISK_LOST] && (is[PEERS_SUCCESSOR] || is[WAS_SUCCEEDED]));
-        assert_false(is[DISK_STAYED] || (is[PEERS_STAY] && is[PEERS_QUORUM]));
-        assert_true(!is[WAS_OUTLIVED] ||
-                    (!is[PEERS_QUORUM] && waited_ms >= START_SILENCE_MS));
+        assert_true(is[ORDER_FOLLOW] && is[PEERS_REPLACED]);
     }
     if (plan.action != DO_RECOVER) {
         return false;
@@ -205,70 +258,59 @@ static bool check_recovery(void)
         assert_true(is[DISK_STARTED] && !is[WAS_FORCED]);
         return true;
     }
-    assert_false(is[TAKEOVER_SPLIT] || (is[TAKEOVER_IMPORTED] && is[TAKEOVER_WAITING]));
     if (is[SET_FORCE]) {
+        assert_false(is[TAKEOVER_SPLIT] ||
+                     (is[TAKEOVER_IMPORTED] && is[TAKEOVER_WAITING]));
         assert_false(is[PEERS_QUORUM] || is[WAS_FORCED] || is[PEERS_NEWER] ||
                      is[PEERS_SUCCESSOR]);
         assert_true(is[DISK_STARTED] && waited_ms >= START_LISTEN_MS);
         return true;
     }
-    assert_true(is[DISK_LOST] && is[SET_SURVIVOR]);
-    assert_false(is[PEERS_QUORUM] || is[WAS_OUTLIVED] || is[PEERS_NEWER]);
-    assert_false(is[PEERS_SUCCESSOR] || is[WAS_SUCCEEDED] || is[WAS_FAILURE]);
-    assert_true(!is[SET_EVIDENCE] || is[PEERS_EVIDENCE]);
-    assert_int_equal(waited_ms, is[SET_EVIDENCE] || is[PEERS_EMPTY] ? START_LISTEN_MS
-                                                                    : START_SILENCE_MS);
+    assert_true(is[ORDER_RECOVER] && is[DISK_LOG] && is[PEERS_EVIDENCE]);
+    assert_false(is[PEERS_QUORUM] || is[PEERS_NEWER] || is[PEERS_SUCCESSOR]);
+    assert_false(is[DISK_REPLACED] || is[WAS_FAILURE]);
+    assert_true(waited_ms >= START_LISTEN_MS);
     return true;
 }
 
 static void a_recovery_needs_its_grounds(void **state)
 {
     (void)state;
-    EACH(START_RUNNING, check_recovery, DISK_LOST, WAS_OUTLIVED, SET_SURVIVOR,
-         SET_EVIDENCE, SET_JOIN, PEERS_QUORUM, PEERS_NEWER, PEERS_EMPTY, PEERS_EVIDENCE,
-         PEERS_SUCCESSOR, WAS_SUCCEEDED, WAS_FAILURE, SET_FORCE, WAS_FORCED,
-         DISK_STARTED);
+    EACH(START_RUNNING, check_recovery, ORDER_RECOVER, ORDER_FOLLOW, DISK_STARTED,
+         DISK_LOG, DISK_REPLACED, PEERS_QUORUM, PEERS_NEWER, PEERS_EVIDENCE,
+         PEERS_SUCCESSOR, PEERS_REPLACED, WAS_FAILURE, SET_FORCE, WAS_FORCED);
 }
 
 static bool check_two_clusters(void)
 {
-    bool has_served =
-        is[DISK_STAYED] || is[WAS_OUTLIVED] || is[PEERS_STAY] ||
-        (is[PEERS_LEADER] && (is[WAS_SERVING] || (is[PEERS_ALL] && !is[WAS_FROZEN])));
-    bool is_smaller =
-        is[SET_RECOVER] && !is[DISK_LOST] && is[DISK_RECOVERED] && is[PEERS_LARGER];
-    bool yields = plan.action == DO_YIELD;
-    assert_int_equal(yields && plan.reason == WHY_SMALLER_RECOVERY,
-                     is_smaller && !is[DISK_GROWN]);
-    assert_false(yields && plan.reason == WHY_REPLACED &&
-                 (has_served || !is[PEERS_REPLACED] || !is[PEERS_RETURNED]));
+    assert_false(plan.action == DO_YIELD && !is[PEERS_REPLACED]);
     assert_false(plan.action == DO_REFUSE && is[DISK_CONFIG] && !is[DISK_REPLACED]);
-    if (!is[DISK_STARTED] ||
-        !(is[PEERS_REPLACED] || is[PEERS_OLD_LEADER] || is[PEERS_CALL])) {
+    if (!is[DISK_STARTED] || is[DISK_REPLACED] || is[SET_FORCE]) {
         return false;
     }
-    assert_int_not_equal(plan.warnings[WARNING_OF_CLUSTERS], WHY_NONE);
-    if (is[PEERS_REPLACED] && is[PEERS_RETURNED] && !has_served && !is[WAS_SERVING] &&
-        !is[SET_FORCE] && !is[DISK_REPLACED]) {
-        assert_true(yields || plan.action == DO_SET_ASIDE);
+    if (!is[PEERS_REPLACED]) {
+        assert_false((is[PEERS_OLD_LEADER] || is[PEERS_CALL]) &&
+                     plan.warnings[WARNING_OF_CLUSTERS] == WHY_NONE);
+        return false;
+    }
+    // Without a quorum it serves nobody while server/rejoin leads it to the successor.
+    if (is[PEERS_QUORUM] || !is[SET_REJOIN]) {
+        assert_int_equal(plan.action, is[ORDER_FOLLOW] ? DO_SET_ASIDE : DO_YIELD);
         assert_int_equal(waited_ms, 0);
     }
     return true;
 }
 
-static void a_cluster_that_returns_stops_and_one_that_serves_warns(void **state)
+static void a_member_stops_at_its_successor_and_warns_of_other_clusters(void **state)
 {
     (void)state;
-    EACH(START_RUNNING, check_two_clusters, DISK_STARTED, DISK_STAYED, WAS_OUTLIVED,
-         DISK_LOST, DISK_RECOVERED, DISK_GROWN, SET_RECOVER, PEERS_LARGER, PEERS_REPLACED,
-         PEERS_RETURNED, PEERS_STAY, PEERS_LEADER, PEERS_ALL, PEERS_CALL,
-         PEERS_OLD_LEADER, WAS_SERVING);
+    EACH(START_RUNNING, check_two_clusters, DISK_STARTED, SET_REJOIN, ORDER_FOLLOW,
+         PEERS_REPLACED, PEERS_QUORUM, PEERS_LEADER, PEERS_CALL, PEERS_OLD_LEADER);
 }
 
 static bool check_replaced_start(void)
 {
-    bool may_join =
-        (is[SET_REJOIN] || is[SET_RECOVER]) && !is[SET_SURVIVOR] && !is[SET_FORCE];
+    bool may_join = is[SET_REJOIN] && !is[SET_FORCE];
     if (!is[DISK_HALTED] && !is[DISK_TWICE]) {
         assert_int_equal(plan.action == DO_REFUSE, is[DISK_REPLACED] && !may_join);
     }
@@ -285,73 +327,21 @@ static bool check_replaced_run(void)
 static void a_replaced_member_runs_only_to_join_its_successor(void **state)
 {
     (void)state;
-    EACH(START_LOCKED, check_replaced_start, DISK_REPLACED, SET_REJOIN, SET_RECOVER,
-         SET_SURVIVOR, SET_FORCE, WAS_RUN);
+    EACH(START_LOCKED, check_replaced_start, DISK_REPLACED, SET_REJOIN, SET_FORCE,
+         WAS_RUN);
     EACH(START_RUNNING, check_replaced_run, DISK_REPLACED, DISK_STARTED, SELF_FOLLOWS);
 }
 
-static void a_survivor_that_serves_beside_a_successor_spends_its_setting(void **state)
-{
-    (void)state;
-    start = (struct start){.facts = {[DISK_LOST] = true,
-                                     [SET_SURVIVOR] = true,
-                                     [PEERS_SUCCESSOR] = true,
-                                     [PEERS_QUORUM] = true,
-                                     [DISK_STAYED] = true}};
-    assert_int_equal(start_step(&start, START_RUNNING, BEGIN_MS).action,
-                     DO_NOTE_OUTLIVED);
-}
-
-/* The note of a spent server/recover ends with the setting, so it cannot replace this one. */
-static void a_cluster_notes_that_it_stays_beside_its_successor(void **state)
-{
-    (void)state;
-    start = (struct start){.facts = {[DISK_STARTED] = true,
-                                     [WAS_OUTLIVED] = true,
-                                     [PEERS_REPLACED] = true,
-                                     [PEERS_QUORUM] = true,
-                                     [PEERS_LEADER] = true}};
-    (void)start_step(&start, START_RUNNING, BEGIN_MS);
-    assert_int_equal(start_step(&start, START_RUNNING, BEGIN_MS + STEP_MS).action,
-                     DO_NOTE_STAYED);
-}
-
-static void a_frozen_process_has_neither_listened_nor_served(void **state)
+static void a_frozen_process_has_not_listened(void **state)
 {
     (void)state;
     start = (struct start){
-        .facts = {[DISK_LOST] = true, [SET_SURVIVOR] = true, [WAS_SERVING] = true}};
+        .facts = {[ORDER_RECOVER] = true, [DISK_LOG] = true, [PEERS_EVIDENCE] = true}};
+    uint64_t thawed_ms = BEGIN_MS + STEP_MS + 1;
     (void)start_step(&start, START_RUNNING, BEGIN_MS);
-    struct start paused = start;
-    (void)start_step(&paused, START_RUNNING, BEGIN_MS + START_SILENCE_MS - 1);
-    assert_true(paused.facts[WAS_SERVING]);
-    assert_int_equal(
-        start_step(&start, START_RUNNING, BEGIN_MS + START_SILENCE_MS).action,
-        DO_NOTHING);
-    // Its sockets still hold replies from before.
-    start.facts[PEERS_LEADER] = start.facts[PEERS_ALL] = start.facts[PEERS_STAY] = true;
-    (void)start_step(&start, START_RUNNING, BEGIN_MS + START_SILENCE_MS + 1);
-    assert_false(start.facts[WAS_SERVING]);
-}
-
-/* A peer that has served restarts, and is back after the outage. */
-static enum start_action meet_successor_after(uint64_t outage_ms)
-{
-    start = (struct start){.facts = {[DISK_STARTED] = true, [DISK_CONFIG] = true}};
-    for (uint64_t ms = 0; ms <= outage_ms + STEP_MS; ms += STEP_MS) {
-        start.facts[PEERS_STAY] = ms == 0;
-        start.facts[PEERS_LEADER] = start.facts[PEERS_QUORUM] = ms == 0 || ms > outage_ms;
-        start.facts[PEERS_RETURNED] = start.facts[PEERS_REPLACED] = ms > outage_ms;
-        plan = start_step(&start, START_RUNNING, BEGIN_MS + ms);
-    }
-    return plan.action;
-}
-
-static void a_rolling_restart_is_no_return(void **state)
-{
-    (void)state;
-    assert_int_equal(meet_successor_after(STEP_MS), DO_NOTHING);
-    assert_int_equal(meet_successor_after(START_SILENCE_MS + STEP_MS), DO_YIELD);
+    assert_int_equal(start_step(&start, START_RUNNING, thawed_ms).action, DO_NOTHING);
+    assert_int_equal(start_step(&start, START_RUNNING, thawed_ms + STEP_MS).action,
+                     DO_RECOVER);
 }
 
 /* ---- refusals ---- */
@@ -370,6 +360,7 @@ static const struct remedy {
     [WHY_IN_NATIVE] = {"another data-dir", {-FILES_IN_NATIVE}},
     [WHY_IN_ETCD] = {"another directory", {-FILES_IN_ETCD}},
     [WHY_RENAMED] = {"give this node that name", {DISK_NODE}},
+    [WHY_ELSEWHERE] = {"{detail}", {-FILES_ELSEWHERE}},
     [WHY_REJOIN_UNREADABLE] = {"Move it aside", {-DISK_NODE}},
     [WHY_REMOVED] = {"{detail}", {-DISK_NODE}},
     [WHY_HALTED] = {"remove {directory}/halted", {-DISK_HALTED}},
@@ -381,6 +372,8 @@ static const struct remedy {
     [WHY_MISPLACED] = {"{detail}", {-DISK_NODE}},
     [WHY_REJOIN_ALONE] = {"List the members", {-SELF_ALONE}},
     [WHY_EXISTING_ALONE] = {"set the state to new", {-SET_JOIN}},
+    [WHY_NO_CLOCK] = {"Set the clock", {-SELF_NO_CLOCK}},
+    [WHY_REMOVED_SETTING] = {"Remove them", {-SET_REMOVED}},
     [WHY_REPLACED] = {"move {directory} aside, and {join}", {-DISK_NODE}},
 };
 
@@ -414,7 +407,8 @@ static bool check_remedies(void)
             assert_non_null(strstr(text.text, REMEDIES[reason].words));
             // Only settings of `consens server` lead to its flags.
             assert_true(strstr(text.text, "--") == NULL || is[SET_URL] ||
-                        is[SET_REJOIN] || is[WAS_STAGED] || is[FILES_IN_ETCD]);
+                        is[SET_REJOIN] || is[WAS_STAGED] || is[FILES_IN_ETCD] ||
+                        is[SET_REMOVED]);
         }
         follow(&REMEDIES[reason]);
         decide(refusing_phase);
@@ -440,16 +434,16 @@ static void each_refusal_names_a_remedy_that_ends_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_empty_store_begins_over_data_or_during_a_recovery),
+        cmocka_unit_test(no_store_begins_unasked_over_data_or_on_a_node_that_waits),
         cmocka_unit_test(only_files_that_never_voted_are_dropped),
         cmocka_unit_test(a_recovery_needs_its_grounds),
-        cmocka_unit_test(a_cluster_that_returns_stops_and_one_that_serves_warns),
+        cmocka_unit_test(a_member_stops_at_its_successor_and_warns_of_other_clusters),
         cmocka_unit_test(a_replaced_member_runs_only_to_join_its_successor),
-        cmocka_unit_test(a_survivor_that_serves_beside_a_successor_spends_its_setting),
-        cmocka_unit_test(a_cluster_notes_that_it_stays_beside_its_successor),
-        cmocka_unit_test(a_frozen_process_has_neither_listened_nor_served),
-        cmocka_unit_test(a_rolling_restart_is_no_return),
+        cmocka_unit_test(a_frozen_process_has_not_listened),
         cmocka_unit_test(each_refusal_names_a_remedy_that_ends_it),
+        cmocka_unit_test(a_running_node_founds_only_what_an_order_names),
+        cmocka_unit_test(a_node_says_that_it_waits_and_a_removed_setting_stops_no_member),
+        cmocka_unit_test(a_staged_backup_ends_with_its_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
