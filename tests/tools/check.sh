@@ -153,8 +153,7 @@ tier_check_release() {
     step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
     step data-of-older counts env RELEASES='0.6.0 0.7.0 0.8.0' bash tests/system/released/pinned_data.sh
     step recover-older counts env FORMATS=all bash tests/system/restores/recover_released.sh
-    step restore-setting counts env FAULTS=all bash tests/system/restores/restore_setting.sh
-    step recover-setting counts env FAULTS=all bash tests/system/restores/recover_setting.sh
+    step bootstrap-crashes counts env ROUNDS=60 bash tests/system/restores/bootstrap_crashes.sh
     step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh
     step mistakes-a-to-h counts "${make[@]}" TRIES=10 ONLY='[a-h]*' mistakes
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Two of three disks are lost: the nodes name `consens recover`, and its report leads to a cluster with all writes (M7).
+# Two of three disks are lost: the nodes name the recovery, and the report of `consens recover` leads to a cluster with all writes (M7).
 # needs: time; quicker: recover_while_nodes_wait.sh and `sim --restores`
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -25,7 +25,7 @@ for i in "${lost[@]}"; do
     rm -r "d/n$i"
     begin "$i" --join
 done
-advice="too few voters.*consens recover FILE.* on n$kept and"
+advice="too few voters.*consens bootstrap --from-node NAME.*n$kept"
 says "the survivor names the command" "$kept" "$advice"
 says "in its warnings, too" "$kept" "$advice" status
 says "so does a learner" "${lost[0]}" "$advice"

@@ -62,13 +62,13 @@ head -c 9000 etcd.db >etcd.db.part
 like "so is an unfinished download" 'truncated.*\.part' "$("$consens" snapshot verify etcd.db.part 2>&1)"
 
 # ---- a cluster without a jump
-restore 0 etcd.db
+restore 0 etcd.db --bump-revision 0
 restore 1 etcd.db --bump-revision 0
 restore 2 etcd.db --bump-revision 1
 for i in 0 1 2; do serve $i; done
 says "another jump is named" 0 'n2: different --bump-revision'
 kill_nine 2
-restore 2 etcd.db
+restore 2 etcd.db --bump-revision 0
 serve 2
 serves "the cluster forms once the jumps are equal"
 kill_nine 1
@@ -91,11 +91,15 @@ last=$(revision)
 "$consens" snapshot save own --config c.cfg >out
 "$consens" snapshot convert own own.db >out 2>&1
 for i in 0 1 2; do kill_nine $i; done
-for file in own own.db; do
-    restore 0 $file
-    like "$file makes the large jump" "revision $((last + 10 ** 12))," "$(tail -n 2 restores.log)"
-done
 alone() { PORT=${ports[0]} "$consens" "$@" --data alone; }
+for file in etcd.db own own.db; do
+    alone snapshot restore $file >out
+    PORT=${ports[0]} spawn_node 0 "$consens" server --data alone --etcd "$(etcd_address 1)"
+    until_true 30 answers
+    like "by default, $file continues at the clock's revision" '^[0-9]{13,14}$' "$(revision)"
+    kill_nine 0
+    rm -r alone
+done
 alone snapshot restore own --bump-revision 1000 >out
 PORT=${ports[0]} spawn_node 0 "$consens" server --data alone --etcd "$(etcd_address 1)"
 until_true 30 answers

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Nodes that start as etcd: a move with the data, a recovery by the setting, and a data-dir that is one level off.
+# Nodes that start as etcd: a move with the data, a repeated recovery, and a data-dir that is one level off.
 # needs: more time; quicker: test_as_etcd.c and start/evidence.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -20,17 +20,6 @@ end() { for i in "$@"; do kill_nine "$i"; done; }
 for i in 0 1 2; do launch $i; done
 until_true 60 is_whole
 put_until 0 key value >/dev/null
-await_disks 0 1 2
-id=$(field 0 cluster_id)
-end 0 1 2
-rm -r v2
-export CONSENS_RECOVER=m0:$id:m1
-launch 0
-launch 2
-until_true 60 is_ready 0
-launch 1
-heals 'an empty member and a second survivor join a recovery, with unchanged flags'
-unset CONSENS_RECOVER
 
 id_of_m2() { curl -s "$(url 3)/v3/cluster/member/list" -d '{}' | grep -oP '"ID":"\K\d+(?=","name":"m2")'; }
 update_m2() { insist "$(url 3)/v3/cluster/member/update" -d "{\"ID\":\"$member\",\"peerURLs\":[\"${peers[2]}\"]}" >/dev/null; }
@@ -62,9 +51,3 @@ initial=m0=${peers[0]}
 launch 0 v0/d/member
 wait "${pids[0]}"
 like 'the folder member is refused' '^65 .*the directory above' "$? $(tail -n 1 node-0.log)"
-for directory in v0 v1/d/below; do
-    launch 0 $directory
-    until_true 30 is_ready 0
-    like "a new cluster in $directory names the unused data" 'beside the unused data' "$(get 0 -/status)"
-    end 0
-done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# server/bump-revision chooses the jump of every restore and recovery. Without it, revisions get 15 digits.
+# server/bump-revision chooses the jump of every restore and recovery. Without it, the clock does.
 # needs: more time (test_etcdfile_import checks a chosen jump)
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/../restores/lib.sh"
@@ -24,18 +24,19 @@ force >out
 begin 0
 has_jumped 'recover --force takes it' 0 100000.
 begin 1
-says '... and an old member knows the successor' 1 'cluster was recovered' status
+logs '... and an old member knows the successor' 1 'cluster was recovered'
 end 0 1
 
 rm -r d
-for i in 0 1 2; do CONSENS_RESTORE=backup begin $i --join; done
-has_jumped 'server/restore takes it' 0 100000.
-lost=$(field 0 cluster_id)
+for i in 0 1 2; do CONSENS_JOIN=only begin $i; done
+bootstrap_cluster --config c.cfg --from backup
+has_jumped 'bootstrap --from takes it' 0 100000.
 await_disks 0
 end 0 1 2
 rm -r d/n1 d/n2
-for i in 0 1 2; do CONSENS_RECOVER=n0:$lost: begin $i --join; done
-has_jumped 'server/recover takes it, and the others join' 1 200000.
+for i in 0 1 2; do CONSENS_JOIN=only begin $i; done
+bootstrap_cluster --config c.cfg --from-node n0
+has_jumped 'bootstrap --from-node takes it, and the others join' 1 200000.
 end 0 1 2
 restore 1 backup
 restore 2 backup --bump-revision 5000
@@ -44,4 +45,4 @@ like 'snapshot restore takes it, unless it has the flag' 'n1: revision 100000.,.
 unset CONSENS_BUMP_REVISION
 force >out
 begin 0
-has_jumped 'the default jump stays' 0 '[0-9]{15,}'
+has_jumped 'the default follows the clock' 0 '[0-9]{13,14}'

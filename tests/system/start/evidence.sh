@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A recovery waits for evidence (Z13), and no empty cluster forms where data is asked for (Z17).
+# Nodes on loopback without a secret form no empty cluster where data is asked for (Z17).
 # needs: time; quicker: test_start_table.c and `sim --starts`
 # Each case begins without nodes and data, and depends on no other.
 # shellcheck source=tests/system/restores/lib.sh
@@ -7,13 +7,12 @@
 end_all() { for i in 0 1 2; do [ -z "${pids[i]:-}" ] || kill_nine "$i"; done; }
 begin_all() { for i in 0 1 2; do begin $i "$@"; done; }
 
-# Leaves the directories of a stopped cluster with one key, and its id in $id.
+# Leaves the directories of a stopped cluster with one key.
 make_stopped_cluster() {
     begin_all
     serves 'a cluster runs'
     write 0 key value >out
     await_disks 0 1 2
-    id=$(field 0 cluster_id)
     end_all
 }
 
@@ -22,17 +21,17 @@ founds_nothing() { # WHAT, PATTERN of the warning
     is "$1: they take no write" 503 "$(code -XPUT "$(url 0)/key?timeout=2s" -d empty)"
 }
 
-# ---- Z17 ----
-
 founders_that_only_join_found_nothing() {
     CONSENS_JOIN=only begin_all
-    founds_nothing 'join = only' 'server/join is only'
+    founds_nothing 'join = only' 'waits for a cluster'
 }
 
 one_founder_that_only_joins_is_named() {
     begin 0 && begin 1 && CONSENS_JOIN=only begin 2
-    says 'the others name it' 0 'n2: empty directory that waits for data.*join = only' status
+    says 'the others name it' 0 'n2: empty directory that waits for data.*The status of n2' status
     is 'they expect no reports yet' '[]' "$(body_of 0 /-/status | jq -c .findings)"
+    bootstrap_cluster --config c.cfg
+    serves 'an order founds the cluster'
 }
 
 founders_that_adopt_found_nothing() {
@@ -46,13 +45,6 @@ a_founder_with_earlier_files_founds_nothing() {
     founds_nothing 'earlier files' 'before-recovery-1 holds its earlier data'
 }
 
-a_recovery_without_data_founds_nothing() {
-    make_stopped_cluster
-    rm -r d
-    CONSENS_JOIN=1 CONSENS_RECOVER=n0:$id: begin_all
-    founds_nothing server/recover 'no data to recover'
-}
-
 etcd_flags_found_nothing_in_the_data_of_a_server() {
     make_stopped_cluster
     mkdir -p d-aside/n0/before-recovery-1
@@ -60,32 +52,6 @@ etcd_flags_found_nothing_in_the_data_of_a_server() {
         timeout 20 "$consens" etcd --data-dir $directory --listen-client-urls "$(url 0)" --listen-peer-urls "$(url 1)" 2>out
         like "consens etcd founds nothing in $directory" '^65 .*holds the data of consens server' "$? $(tail -n 1 out)"
     done
-}
-
-# ---- Z13 ----
-
-a_silent_voter_is_given_up_only_by_name() {
-    make_stopped_cluster
-    rm -r d/n[12]
-    for i in 0 1; do CONSENS_JOIN=1 CONSENS_RECOVER=n0:$id: begin $i; done
-    says 'the survivor waits for the silent voter' 0 'waits for n2, which' status
-    kill_nine 0
-    CONSENS_JOIN=1 CONSENS_RECOVER=n0:$id:n2 begin 0
-    until_true 30 is_ready 0
-    is 'it recovers once that voter is named' value "$(get_until 0 key)"
-    CONSENS_JOIN=only begin 2
-    serves 'the others join, also with join = only'
-    until_true 30 has_voters 0 3
-    id=$(field 0 cluster_id)
-    end_all
-    recover_beside_empty_directories # a recovered cluster can be recovered again
-}
-
-recover_beside_empty_directories() {
-    rm -r d/n[12]
-    CONSENS_JOIN=1 CONSENS_RECOVER=n0:$id: begin_all
-    serves 'empty directories are evidence'
-    is 'an emptied node gets the data' value "$(get_until 2 key)"
 }
 
 recover_keeps_the_old_files_of_a_rejoin() {
@@ -98,8 +64,7 @@ recover_keeps_the_old_files_of_a_rejoin() {
 
 for case in founders_that_only_join_found_nothing one_founder_that_only_joins_is_named \
     founders_that_adopt_found_nothing a_founder_with_earlier_files_founds_nothing \
-    a_recovery_without_data_founds_nothing etcd_flags_found_nothing_in_the_data_of_a_server \
-    a_silent_voter_is_given_up_only_by_name recover_keeps_the_old_files_of_a_rejoin; do
+    etcd_flags_found_nothing_in_the_data_of_a_server recover_keeps_the_old_files_of_a_rejoin; do
     echo "# ${case//_/ }"
     $case
     end_all

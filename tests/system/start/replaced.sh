@@ -5,10 +5,10 @@
 . "$(dirname "$0")/../restores/lib.sh"
 recover() { "$consens" recover --config c.cfg --data d --node "n$1" "${@:2}" >>restores.log 2>&1; }
 end() { for i in "$@"; do kill_nine "$i"; done; } 2>/dev/null
-has_note() { [ -e d/n1/replaced ] || [ -e d/n2/replaced ]; }
 keys_of() { "$consens" export --from "$1" 2>/dev/null | grep -oE '"(old|new)"' | sort | xargs; }
 
-replace() { # n0 is recovered; of the returning nodes, $noted has stopped at it. None runs afterwards
+noted=1
+replace() { # n0 is recovered, and $noted has returned and stopped at it. None runs afterwards
     rm -rf d
     for i in 0 1 2; do begin $i; done
     until_true 30 all_ready
@@ -22,14 +22,10 @@ replace() { # n0 is recovered; of the returning nodes, $noted has stopped at it.
     begin 0
     until_true 30 is_ready 0
     write 0 new 2 >out
-    begin 1
-    says 'a single returning node warns' 1 'cluster was recovered' status
-    has_note
-    is '... and notes nothing' 1 $?
-    begin 2
-    until_true 30 has_note
-    end 0 1 2
-    if [ -e d/n1/replaced ]; then noted=1; else noted=2; fi
+    begin $noted
+    until_true 30 test -e d/n$noted/replaced
+    is 'a single returning node notes its successor' 0 $?
+    end 0 $noted
 }
 
 replace
@@ -41,12 +37,13 @@ until_true 30 has_said $((3 - noted)) status cluster_id
 put_until $((3 - noted)) split 1 >out
 like '... but gives the other one no quorum' '^50.$' "$(code -XPUT "$(url $((3 - noted)))/split?timeout=1s" -d 1)"
 says '... and says why it has none itself' $noted 'no longer votes' status
-is '... without advice to start nodes, or to recover again' '' "$(field $noted warnings | grep -E 'Start or reconnect|CONSENS_RECOVER=')"
+is '... without advice to start nodes, or to recover again' '' "$(field $noted warnings | grep -E 'Start or reconnect|--from-node')"
 end 1 2
 begin 0
-for i in 1 2; do CONSENS_RECOVER=n0:$lost: begin $i --join; done
+for i in 1 2; do CONSENS_REJOIN=1 begin $i; done
+bootstrap_cluster --config c.cfg --from-node n0
 until_true 30 has_voters 0 3
-is 'with server/recover it joins the successor' 2 "$(get_until $noted new)"
+is 'with an order it joins the successor' 2 "$(get_until $noted new)"
 is '... and the note stays with the old files' "d/n$noted/before-recovery-1/replaced" "$(find d/n$noted -name replaced)"
 end $noted
 cp d/n$noted/before-recovery-1/replaced d/n$noted

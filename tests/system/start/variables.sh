@@ -45,6 +45,7 @@ port.accept()[0].shutdown(socket.SHUT_RDWR)
 port.close()
 print(ready.wait())' "$consens" 2>/dev/null)"
 serve 0 CONSENS_LOG_LEVLE=debug CONSENS_PORT=tcp://10.0.0.1:3000
+bootstrap_cluster --wait 30s
 is 'ready waits, and needs no readable secret' '(0)' "$(CONSENS_SECRET=none said "$consens" ready --wait 15s)"
 is 'nor any' '(0)' "$(CONSENS_SECRET='' said "$consens" ready)"
 like 'a typing error gives the only warning' '^[^ ]* warn .*did you mean CONSENS_LOG_LEVEL\?"$' "$(grep unknown_variable node-0.log | xargs -d '\n')"

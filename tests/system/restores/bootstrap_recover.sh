@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# `consens bootstrap --from-node` recovers only on evidence, and leads the other survivors into the new cluster (Z13, Z16).
+# needs: time; quicker: test_start_table.c and `sim --starts`
+# shellcheck source=tests/system/restores/lib_orders.sh
+. "$(dirname "$0")/lib_orders.sh"
+is_stored() { as_root "$(url "$1")/-/status" | grep -qE '"length":([1-9][0-9]*),"durable":\1,'; }
+
+up 0 1 2
+bootstrap_cluster
+"$consens" put early 1 >out
+lost=$(field 0 cluster_id)
+like 'a cluster with a quorum is not recovered' '^3 .*has a quorum' "$(order --from-node n1)"
+until_true 30 is_stored 0
+down 0
+like '... nor by recover --force' 'has a quorum.*Nothing was changed' "$("$consens" recover --force --node n1 2>&1)"
+"$consens" put late 1 >out
+issued=$(revision_of_write)
+down 1 2
+
+up 0
+like 'silence is no ground' '^5 .*n1 waits for n2 and n3, which may have newer data' "$(order --from-node n1 --wait 4s)"
+is '... so the cluster stays' "$lost" "$(field 0 cluster_id)"
+down 0
+mv consens-data/n3 n3-disk
+up 0 2
+like 'an empty node is no survivor' '^3 .*n3 has no data to recover' "$(order --from-node n3)"
+like 'an unknown name is reported' '^4 .*no node named n9 responds' "$(order --from-node n9 --wait 1s)"
+like 'an order to found changes nothing beside a survivor' '^4 .*n1 has the data of a cluster without a quorum' "$(order --wait 1s)"
+down 0 2
+
+up 1 2
+like 'a voter that is given up by name is not awaited' '^0 Recovered the cluster from n2' "$(order --from-node n2 --give-up n1 --bump-revision 1000)"
+is 'the empty node has joined, with the last write' 1 "$(at 2 get late)"
+is 'the revision has the chosen jump' $((issued + 1001)) "$(revision_of_write)"
+like 'a repetition changes nothing' '^0 An earlier command has recovered' "$(order --from-node n2 --give-up n1)"
+up 0
+like 'an old survivor that meets the order joins' '^0 ' "$(order --from-node n2)"
+until_true 30 is_ready 0
+is '... and keeps its old files' '1 consens-data/n1/before-recovery-1' "$(at 0 get late) $(echo consens-data/n1/before-recovery-*)"
+
+until_true 30 has_warning 1 '"failures_tolerated":1'
+issued=$(revision_of_write)
+wipe 0 2
+up 0 2
+like 'a recovered cluster is recovered again, beside empty nodes' '^0 Recovered' "$(order --from-node n2)"
+is '... and all three vote when the command returns' 3 "$("$consens" member ls | grep -c ' voter')"
+next=$(revision_of_write)
+below 'by default, the revision follows the clock' "$next" $((issued + 10 ** 12))
+below '... and has at most 14 digits' $((10 ** 14)) "$next"
