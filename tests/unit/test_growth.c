@@ -220,6 +220,40 @@ static void a_filled_volume_limits_the_state_only_if_a_quorum_needs_it(void **st
     nodes_free(&nodes);
 }
 
+/* Sets the limit of a node's memory or disk, as a restart would. */
+static void
+set_limit(struct nodes *nodes, uint32_t seat, uint64_t bytes, bool is_for_disk)
+{
+    struct replica *replica = nodes->node[seat].replica;
+    replica->settings.state_bytes_max = is_for_disk ? 0 : bytes;
+    reports_set_disk(replica, is_for_disk ? bytes : UINT64_MAX);
+    nodes_run(nodes, 1000);
+}
+
+static void
+a_voter_that_cannot_hold_the_data_stops_writes_only_if_it_is_needed(void **state)
+{
+    (void)state;
+    for (int is_for_disk = 0; is_for_disk < 2; is_for_disk++) {
+        uint32_t leader = 0;
+        uint32_t small = 0;
+        struct nodes *nodes = begin(&leader, &small);
+        uint32_t other = 3 - leader - small;
+        enum cs_status full = is_for_disk ? CS_DISK_FULL : CS_MEMORY_FULL;
+        assert_int_equal(put(nodes, leader, "a", 299), CS_CREATED);
+        assert_int_equal(put(nodes, leader, "b", 299), CS_CREATED);
+        uint64_t bytes = kv_bytes(nodes->node[leader].replica->kv);
+        set_limit(nodes, small, bytes - 10, is_for_disk); // it is at its quota
+        assert_int_equal(put(nodes, other, "c", 1), full);
+        set_limit(nodes, small, bytes / 2, is_for_disk);
+        assert_int_equal(put(nodes, other, "c", 1), CS_CREATED);
+        nodes_kill(nodes, other);
+        nodes_run(nodes, 3000);
+        assert_int_equal(put(nodes, leader, "d", 1), full);
+        nodes_free(&nodes);
+    }
+}
+
 /* A put with a life time: from a follower it comes to the leader in the form of a txn. */
 static enum cs_status put_with_life(struct nodes *nodes, uint32_t seat, const char *key)
 {
@@ -267,6 +301,8 @@ int main(void)
         cmocka_unit_test(a_node_that_restarts_unnoticed_is_told_the_limits_again),
         cmocka_unit_test(the_limit_of_a_disk_outlasts_a_restart_of_its_node),
         cmocka_unit_test(a_filled_volume_limits_the_state_only_if_a_quorum_needs_it),
+        cmocka_unit_test(
+            a_voter_that_cannot_hold_the_data_stops_writes_only_if_it_is_needed),
         cmocka_unit_test(a_txn_needs_room_for_its_values),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
  * reports.c - exchanges state reports between the nodes: the digest after each checkpoint, to
  * detect a wrong state (S8), the size limit of the state (S9), and snapshots in progress (S13).
  */
+#include "base/extremes.h"
 #include "engine/kv/etcd.h"
 #include "engine/paxos/member_health.h"
 #include "engine/replica/internal.h"
@@ -10,6 +11,7 @@ enum {
     CHANGES_MS = 100,       // minimum interval between reports of a new limit
     REPEAT_MS = 10 * 1000,  // without a change, as frames get lost
     RESTART_MS = 60 * 1000, // the disk limit of an unheard node counts this long
+    OUTGROWN_PART = 8,      // of a limit: a state that exceeds it by more has outgrown it
 };
 
 /* The limit that the memory sets, or the quota. Data that fitted in etcd fits here. */
@@ -185,18 +187,36 @@ uint32_t replica_differing(const struct replica *replica)
     return mask;
 }
 
-/* The voters whose limits count. Full volumes do not, while the others can do without them (S9). */
+/* Removes the troubled voters, if the others have a quorum that stores. */
+static uint32_t
+maybe_do_without(const struct replica *replica, uint32_t voters, uint32_t troubled)
+{
+    uint32_t others = voters & ~troubled;
+    bool can_go_on =
+        others != voters && mask_count(others & paxos_fit_members(replica->core)) >=
+                                paxos_quorum_accept(mask_count(replica->view.voters));
+    return can_go_on ? others : voters;
+}
+
+/*
+ * The voters whose limits count (S9). Writes in flight and stored responses can take the state a
+ * little past a limit, which must not make it void.
+ */
 static uint32_t find_limiting(const struct replica *replica)
 {
     uint32_t voters = replica->view.voters;
-    uint32_t others = voters;
+    uint64_t bytes = minus(kv_bytes(replica->kv), kv_idempotency_bytes(replica->kv));
+    uint32_t outgrown = 0;
+    uint32_t confined = 0;
     for (uint32_t member = 0; voters >> member != 0; member++) {
-        others &= ~((uint32_t)replica->reports.limits[member].is_confined << member);
+        const struct state_limit *limit = &replica->reports.limits[member];
+        bool is_outgrown =
+            minus(bytes, limit->bytes_max) > limit->bytes_max / OUTGROWN_PART;
+        outgrown |= (uint32_t)is_outgrown << member;
+        confined |= (uint32_t)limit->is_confined << member;
     }
-    bool can_go_on =
-        others != voters && mask_count(others & paxos_fit_members(replica->core)) >=
-                                paxos_quorum_accept(mask_count(voters));
-    return can_go_on ? others : voters;
+    return maybe_do_without(replica, maybe_do_without(replica, voters, outgrown),
+                            confined);
 }
 
 struct state_limit replica_state_limit(const struct replica *replica)

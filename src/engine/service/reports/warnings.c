@@ -347,6 +347,13 @@ static void warn_of_space(const struct replica *replica, struct list *list)
             "server/limits/memory. Only voters limit writes, so this node may run out of "
             "memory, and cannot be promoted. Give it more memory",
             (unsigned long long)bytes, (unsigned long long)own->state_bytes_max);
+    } else if (own->state_bytes_max != 0 && own->state_bytes_max < bytes &&
+               own->state_bytes_max < bytes_max) {
+        WARN(list, "learner_memory",
+             "the data takes %llu bytes, more than the %llu of this node's "
+             "server/limits/memory. The other voters go on writing, so this node may run "
+             "out of memory. Give it more memory",
+             (unsigned long long)bytes, (unsigned long long)own->state_bytes_max);
     }
     if (kv_is_idempotency_nearly_full(replica_state(replica))) {
         warn(list, "idempotency",
