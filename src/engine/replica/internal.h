@@ -12,6 +12,7 @@
 #include "engine/paxos/member.h"
 #include "engine/paxos/search.h"
 #include "engine/replica/budget.h"
+#include "engine/replica/catch_up.h"
 #include "engine/replica/checkpoints.h"
 #include "engine/replica/chores.h"
 #include "engine/replica/inflight.h"
@@ -229,6 +230,10 @@ void write_quota_note_proposed(struct replica *replica, uint32_t count, uint64_t
 
 /* ---- snapshot_receiver.c: a snapshot from a peer ---- */
 
+// As the slot and offset of a request: the sender has stored a range (S14). Release 0.10.0 responds
+// that it has no such snapshot.
+#define RANGE_COPIED WIRE_SLOT_SAVING
+
 enum receive_stage {
     RECEIVE_NONE = 0,
     RECEIVE_ASKING,   // a peer for the next range
@@ -310,6 +315,7 @@ struct saving {
     uint64_t fetching_until_ms[PAXOS_MEMBERS_MAX]; // the member reads the log from disk
     uint64_t backup_from_ms;                       // backups read the last snapshot
     uint64_t backup_until_ms;
+    struct catch_up catch_up;
     // The last snapshot, which a restart loads.
     struct wal_base base; // slot 0: none
     uint64_t base_revision;
@@ -336,6 +342,8 @@ void saves_hurry(struct replica *replica);
 void saves_hold(struct replica *replica);
 /* Keeps the log for a while, as far as this lagging member needs it (S11). */
 void saves_hold_for_fetch(struct replica *replica, uint32_t member);
+/* The member has stored a range of a snapshot, and needs the log after it (S14). */
+void saves_note_copied(struct replica *replica, uint32_t member);
 /* Like saves_hold(), but limited in total, because the log grows while a slow backup reads. */
 void saves_hold_for_backup(struct replica *replica);
 /* Aborts the snapshot in progress: the worker writes one file at a time. */

@@ -125,7 +125,8 @@ static void propose_queue(struct replica *replica)
     while (
         (!TAILQ_EMPTY(&replica->writes.items) || replica->inflight.slot_members != 0) &&
         replica->view.can_propose && replica->backlog.count == 0) {
-        if (is_gathering(replica) || !propose_batch(replica)) {
+        if (is_gathering(replica) || catch_up_delays_writes(&replica->saving.catch_up) ||
+            !propose_batch(replica)) {
             return;
         }
     }

@@ -9,6 +9,7 @@
 #include "base/extremes.h"
 #include "base/limits/memory.h"
 #include "engine/kv/records/save.h"
+#include "engine/paxos/member_health.h"
 #include "engine/replica/internal.h"
 
 enum {
@@ -44,6 +45,7 @@ enum {
 enum {
     PENDING_BYTES_MIN = 16 * 1024 * 1024, // see pending_bytes_max()
     PENDING_SHARE = 4,
+    PACE_MS = 5,     // between turns while writes may wait for a peer (S14)
     STUCK_MS = 2000, // without progress; writes then no longer wait for the worker
 };
 
@@ -308,10 +310,62 @@ uint64_t saves_next_ms(const struct replica *replica, bool is_busy)
     if (saving->sync_until_ms != 0 && !saves_is_outrun(replica)) {
         return replica->now_ms;
     }
+    if (!can_walk(saving) && saving->catch_up.ahead_bytes > 0) {
+        return replica->now_ms + PACE_MS;
+    }
     if (!can_walk(saving)) {
         return saving->sync_until_ms != 0 ? saving->sync_until_ms : UINT64_MAX;
     }
     return replica->now_ms + (slice_bytes(replica, is_busy) > 0 ? 0 : 1);
+}
+
+/* ---- peers that catch up ---- */
+
+/* The size of the log at which it no longer waits for a lagging peer (S11). */
+static uint64_t held_log_bytes(const struct replica *replica)
+{
+    return replica->settings.snapshot_log_bytes > 0 ? HELD_LOGS * busy_log_bytes(replica)
+                                                    : UINT64_MAX;
+}
+
+/* Slower writes do not help a member that follows again, or that cannot store the log. */
+static void
+add_member(const struct replica *replica, uint32_t member, struct catch_up_facts *facts)
+{
+    bool has_left = !mask_has(replica->view.peers, member);
+    uint32_t problem =
+        has_left ? PAXOS_PROBLEM_DOWN : paxos_problem_of(replica->core, member);
+    bool is_fetching = problem != PAXOS_PROBLEM_DOWN &&
+                       problem != PAXOS_PROBLEM_SNAPSHOT &&
+                       problem != PAXOS_PROBLEM_STOPPING;
+    bool follows = is_fetching &&
+                   paxos_member_of(replica->core, member).decided >= replica->view.base;
+    bool is_done = has_left || follows || problem == PAXOS_PROBLEM_FULL;
+    facts->fetching_members |= (uint32_t)is_fetching << member;
+    facts->done_members |= (uint32_t)is_done << member;
+}
+
+static struct catch_up_facts find_catch_up_facts(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    uint64_t room_bytes =
+        smaller(held_log_bytes(replica),
+                replica->space.capacity_bytes > 0 ? space_log_room(replica) : UINT64_MAX);
+    struct catch_up_facts facts = {.now_ms = replica->now_ms,
+                                   .state_bytes = kv_bytes(replica->kv),
+                                   .is_log_long = saving->log_bytes >= room_bytes / 2};
+    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
+        if (catch_up_is_awaited(&saving->catch_up, member, replica->now_ms)) {
+            add_member(replica, member, &facts);
+        }
+    }
+    return facts;
+}
+
+void saves_note_copied(struct replica *replica, uint32_t member)
+{
+    const struct catch_up_facts facts = find_catch_up_facts(replica);
+    catch_up_note_copied(&replica->saving.catch_up, member, &facts);
 }
 
 /* ---- compaction ---- */
@@ -363,13 +417,13 @@ void saves_hold_for_backup(struct replica *replica)
 static bool is_awaited(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
-    bool is_too_long = replica->settings.snapshot_log_bytes > 0 &&
-                       saving->log_bytes > HELD_LOGS * busy_log_bytes(replica);
+    bool is_too_long = saving->log_bytes > held_log_bytes(replica);
     if (saving->is_hurried || space_ends_holds(replica) || is_too_long) {
         return false;
     }
     for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
-        if (replica->now_ms < saving->fetching_until_ms[member] &&
+        if ((replica->now_ms < saving->fetching_until_ms[member] ||
+             catch_up_is_awaited(&saving->catch_up, member, replica->now_ms)) &&
             paxos_member_of(replica->core, member).decided < saving->head.slot) {
             return true;
         }
@@ -502,6 +556,8 @@ void saves_take_notice(struct replica *replica, const struct snapshot_notice *no
 
 void saves_flush(struct replica *replica, bool is_busy)
 {
+    const struct catch_up_facts facts = find_catch_up_facts(replica);
+    catch_up_step(&replica->saving.catch_up, &facts);
     note_applied(replica);
     if (replica->saving.stage == SAVE_NONE && is_time(replica)) {
         begin(replica);

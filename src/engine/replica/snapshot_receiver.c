@@ -67,6 +67,26 @@ static void ask(struct replica *replica)
     output_send_frame(replica, request.to);
 }
 
+/*
+ * Has the peers keep their logs, and the leader slow the writers (S14). A request would not do for
+ * that: a node that has no space for the file sends those, too.
+ */
+static void report_copied(struct replica *replica)
+{
+    struct wire_snapshot_ask report = {
+        .from = replica->settings.core.member_index,
+        .cluster_id = paxos_config_of(replica->core)->cluster_id,
+        .slot = RANGE_COPIED,
+        .offset = RANGE_COPIED,
+    };
+    for (; report.to < PAXOS_MEMBERS_MAX; report.to++) {
+        if (mask_has(replica->view.peers & replica->view.heard_mask, report.to)) {
+            wire_pack_snapshot_ask(&replica->output.frame, &report);
+            output_send_frame(replica, report.to);
+        }
+    }
+}
+
 /* The next node to ask in this round, or NO_MEMBER. */
 static uint32_t choose_index(const struct replica *replica)
 {
@@ -141,7 +161,8 @@ static bool is_expected(const struct replica *replica,
 void receiver_take_part(struct replica *replica, const struct wire_snapshot_part *part)
 {
     struct receiver *receiver = &replica->receiver;
-    if (receiver->stage != RECEIVE_ASKING || part->from != receiver->member_index) {
+    if (receiver->stage != RECEIVE_ASKING || part->from != receiver->member_index ||
+        part->offset == RANGE_COPIED) {
         return;
     }
     if (part->slot == 0) {
@@ -211,6 +232,7 @@ void receiver_take_notice(struct replica *replica, const struct snapshot_notice 
         return; // of a file that was abandoned
     }
     if (notice->kind == NOTICE_WRITTEN) {
+        report_copied(replica);
         request_next(replica);
     } else if (notice->kind == NOTICE_FINISHED) {
         finish(replica, &notice->head);

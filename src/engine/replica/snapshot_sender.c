@@ -57,18 +57,31 @@ static void send_part(struct replica *replica, struct wire_snapshot_part *part)
     output_send_frame(replica, part->to);
 }
 
-static void read_for(struct replica *replica, const struct wire_snapshot_ask *ask)
+/* The last snapshot that is durable. It may still wait to replace the log. */
+static cs_slot find_newest(const struct saving *saving)
 {
-    CHECK(replica->saving.base.slot > 0);
+    bool is_durable = saving->stage == SAVE_DURABLE || saving->stage == SAVE_COMPACTING;
+    return is_durable ? saving->head.slot : saving->base.slot;
+}
+
+static uint64_t file_bytes_of(const struct saving *saving, cs_slot slot)
+{
+    return slot == saving->base.slot ? saving->base_bytes : saving->head.file_bytes;
+}
+
+static void
+read_for(struct replica *replica, const struct wire_snapshot_ask *ask, cs_slot slot)
+{
+    CHECK(slot > 0);
     CHECK(replica_has_state(replica)); // or the snapshot is known to be lost
     uint64_t bytes = replica->settings.snapshot_part_bytes;
     const struct snapshot_order read = {
         .kind = ORDER_READ,
-        .slot = replica->saving.base.slot,
+        .slot = slot,
         .offset = ask->offset,
         .bytes = bytes > 0 ? bytes : WIRE_SNAPSHOT_BYTES_MAX,
         .cookie = ask->from,
-        .head.file_bytes = replica->saving.base_bytes,
+        .head.file_bytes = file_bytes_of(&replica->saving, slot),
     };
     replica->sender.reading_members |= 1u << ask->from;
     saves_hold(replica);
@@ -79,17 +92,23 @@ void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *as
 {
     const struct wal_base *base = &replica->saving.base;
     bool is_reading = (replica->sender.reading_members >> ask->from & 1u) != 0;
+    if (ask->slot == RANGE_COPIED) {
+        saves_note_copied(replica, ask->from);
+        return;
+    }
     if (replica->callbacks.order_snapshot == NULL || is_reading) {
         return;
     }
-    bool exists = base->slot > 0 && base->slot >= ask->least &&
-                  replica_has_state(replica) &&
-                  (ask->slot == 0 || ask->slot == base->slot);
+    // The newer the snapshot, the longer the log after it stays (S14).
+    cs_slot newest = find_newest(&replica->saving);
+    cs_slot slot = ask->slot == 0 ? newest : ask->slot;
+    bool exists = slot > 0 && slot >= ask->least && replica_has_state(replica) &&
+                  (slot == newest || slot == base->slot);
     if (exists) {
-        read_for(replica, ask);
+        read_for(replica, ask, slot);
         return;
     }
-    if (base->slot < ask->least && replica->applied >= ask->least) {
+    if (newest < ask->least && replica->applied >= ask->least) {
         saves_hurry(replica); // it asks again
     } else if (ask->least == base->slot + 1) {
         verify_from(replica, 0); // the peer may have rejected this file
@@ -142,9 +161,7 @@ void replica_read_snapshot(struct replica *replica,
                            uint64_t offset,
                            uint64_t request_id)
 {
-    const struct saving *saving = &replica->saving;
-    uint64_t file_bytes =
-        slot == saving->base.slot ? saving->base_bytes : saving->head.file_bytes;
+    uint64_t file_bytes = file_bytes_of(&replica->saving, slot);
     const struct snapshot_order order = {.kind = ORDER_READ,
                                          .slot = slot,
                                          .offset = offset,

@@ -37,6 +37,7 @@ void write_quota_note_proposed(struct replica *replica, uint32_t count, uint64_t
 {
     drop_applied(replica);
     replica->growth.newer_bytes += kv_growth_max(count, bytes);
+    catch_up_note_proposed(&replica->saving.catch_up, bytes);
 }
 
 /*
