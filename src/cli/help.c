@@ -61,11 +61,11 @@ void cli_print_connection_help(void)
                 "example: consens ls --endpoints http://localhost:3000\n\n");
     cli_append_option_help(&out, options);
     text_append(
-        &out,
-        "\nThe first of these selects the cluster: --endpoints, --config,\n"
-        "CONSENS_ENDPOINTS, CONSENS_CONFIG. Only top and brake read\n"
-        "ETCDCTL_ENDPOINTS. Without any of these, a command uses the default node.\n"
-        "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
+        &out, "\nThe first of these selects the cluster: --endpoints, --config,\n"
+              "CONSENS_ENDPOINTS, CONSENS_CONFIG. Only top and brake read\n"
+              "ETCDCTL_ENDPOINTS. Without any of these, a command uses\n"
+              "/etc/consens/consens.cfg if that exists, and otherwise the default node.\n"
+              "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
     console_print(&out);
 }
 

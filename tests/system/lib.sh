@@ -15,6 +15,7 @@ declare -a ports=() etcd_ports=() pids=() helpers=()
 # `make system` isolates the scripts. One that runs directly must at least not reach its user's cluster or proxy.
 for name in CLUSTER PORT JOIN "${!CONSENS_@}" "${!ETCDCTL_@}"; do [ "$name" = CONSENS_THREADS ] || unset "$name"; done
 unset name
+export CONSENS_SYSCONFDIR=$work/etc/consens XDG_STATE_HOME=$work/state # not those of this machine
 export TERM=dumb
 export no_proxy=localhost,127.0.0.1,::1${no_proxy:+,$no_proxy}
 . "$here/lib_cluster.sh"

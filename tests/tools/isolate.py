@@ -29,7 +29,7 @@ def environment(names, home):
     kept = {name: value for name, value in os.environ.items() if any(fnmatch.fnmatchcase(name, each) for each in patterns)}
     return kept | {"HOME": home, "CURL_HOME": home, "PWD": f"{home}/tree", "PYTHONUSERBASE": site.getuserbase(),
                    "TEST_VARIABLES": shlex.join(f"{name}={kept[name]}" for name in sorted(names) if name in kept),  # for explain.sh
-                   "LC_ALL": "C.UTF-8", "TZ": "UTC0", "TERM": "dumb"}
+                   "CONSENS_SYSCONFDIR": home, "LC_ALL": "C.UTF-8", "TZ": "UTC0", "TERM": "dumb"}
 
 
 def scratch():

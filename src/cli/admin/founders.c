@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/console.h"
 #include "client/request.h"
+#include "node/start/probe.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ASK_EVERY_MS = 20, QUORUM_WAIT_MS = 500 };
+enum { ASK_EVERY_MS = 20, QUORUM_WAIT_MS = 5000 };
 
 static bool is_uploading(const struct founders *founders, const struct founder *node)
 {
@@ -160,23 +161,29 @@ void founders_close(struct founders *founders)
 }
 
 bool founders_report_quorum(const struct target_options *options,
+                            const struct settings *settings,
                             const char *cluster,
                             char out_name[MEMBER_NAME_BYTES])
 {
     struct founders *founders = alloc_zeroed(1, sizeof *founders);
     founders->order = (struct bootstrap_order){BOOTSTRAP_RECOVER, .is_question = true};
-    uint64_t until_ms = clock_now_ms() + QUORUM_WAIT_MS;
-    bool can_ask = target_is_usable(options) &&
-                   target_find("recover", options, &founders->target) == CLI_OK;
+    bool goes_on = target_is_usable(options) &&
+                   target_find("recover", options, &founders->target) == CLI_OK &&
+                   founders_exchange(founders, clock_now_ms()) == CLI_OK;
+    // The first responses arrive meanwhile. A member that dials this node is worth a longer wait.
+    bool is_dialed = goes_on && probe_finds_peer(settings, NULL, 0, PROBE_ROUND_MS);
+    uint64_t until_ms = clock_now_ms() + (is_dialed ? QUORUM_WAIT_MS : 0);
     out_name[0] = '\0';
-    while (can_ask && out_name[0] == '\0' && clock_now_ms() < until_ms) {
-        can_ask = founders_exchange(founders, clock_now_ms()) == CLI_OK;
+    while (goes_on && founders_exchange(founders, clock_now_ms()) == CLI_OK) {
+        uint32_t silent_count = 0;
         FOUNDERS_FOREACH(node, founders)
         {
+            silent_count += !founder_is_known(node);
             if (node->report.has_quorum && strcmp(node->report.cluster, cluster) == 0) {
                 memcpy(out_name, node->report.name, MEMBER_NAME_BYTES);
             }
         }
+        goes_on = out_name[0] == '\0' && silent_count > 1 && clock_now_ms() < until_ms;
         (void)poll(NULL, 0, 1);
     }
     founders_close(founders);

@@ -8,6 +8,7 @@
 #define CONSENS_CLI_ADMIN_FOUNDERS_H
 
 #include "cli/remote/remote.h"
+#include "config/settings.h"
 #include "protocol/wire/bootstrap.h"
 
 struct founder {
@@ -53,10 +54,11 @@ struct founder *founders_find(struct founders *founders, const char *name);
 void founders_close(struct founders *founders);
 
 /*
- * Asks the nodes of these options for half a second. True if one, whose name goes to `out_name`,
- * reports that this cluster has a quorum.
+ * For a stopped node with these settings: true if another one reports that this cluster has a quorum.
+ * Its name goes to `out_name`. It takes 300 ms, or up to 5 s if a member calls the node.
  */
 bool founders_report_quorum(const struct target_options *options,
+                            const struct settings *settings,
                             const char *cluster,
                             char out_name[MEMBER_NAME_BYTES]);
 

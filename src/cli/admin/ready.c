@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/sources.h"
 #include "cli/remote/url.h"
 #include "config/members.h"
 #include "config/value.h"
@@ -180,10 +181,17 @@ find_endpoints(struct given *given, struct endpoints *out, struct error *out_err
     if (list == NULL && !describes_node(&given->source)) {
         list = environment_read("CONSENS_ENDPOINTS", text);
     }
+    struct sources sources = {.endpoints = list};
+    if (given->source.http == NULL && !describes_node(&given->source) &&
+        !sources_add_system_file(&sources, out_error)) {
+        return false;
+    }
+    struct settings_source source = given->source;
+    source.file = sources.config != NULL ? sources.config : source.file;
     bool is_found =
-        (list != NULL || find_own_url(&given->source, text, out_error)) &&
+        (list != NULL || find_own_url(&source, text, out_error)) &&
         endpoints_parse_with(read_endpoint, list != NULL ? list : text, out, out_error);
-    if (list == NULL && given->source.http == NULL && !describes_node(&given->source)) {
+    if (list == NULL && source.http == NULL && !describes_node(&source)) {
         out->items[0].advice =
             "That is the default node; name another with --endpoints or "
             "CONSENS_ENDPOINTS, or with --config and --node";

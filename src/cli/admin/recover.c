@@ -458,8 +458,9 @@ static int check_no_quorum(const struct recovery *recovery, struct error *out_er
                                            .secret = recovery->source.secret};
     char name[MEMBER_NAME_BYTES];
     if (recovery->settings.node_count == 1 || recovery->settings.as_etcd.is_on ||
-        !founders_report_quorum(
-            &options, field_format_id(recovery->replay.head.cluster_id).text, name)) {
+        !founders_report_quorum(&options, &recovery->settings,
+                                field_format_id(recovery->replay.head.cluster_id).text,
+                                name)) {
         return CLI_OK;
     }
     (void)error_set(

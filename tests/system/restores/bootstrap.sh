@@ -10,7 +10,7 @@ is 'an empty node says in its status what it waits for' 0 $?
 like '... and refuses writes' '^503 .*waits for its cluster or for consens bootstrap' \
     "$(code --oauth2-bearer "$root_token" -XPUT "$(url 0)/k?timeout=200ms" -d v) $(as_root -XPUT "$(url 0)/k?timeout=200ms" -d v)"
 like 'an order needs all founders' "^4 .*:$((ports[2] + 20000)) does not respond.*Nothing was changed" "$(order --wait 1s)"
-sed '/^        n2/,+2d' consens.cfg >short.cfg
+sed '/^        n2/,+1d' consens.cfg >short.cfg
 start 2 --config short.cfg
 like '... with the same list' '^3 .*n1 list the nodes n1,n2,n3, but those of n3 list n1,n3' "$(order)"
 down 2
@@ -73,4 +73,5 @@ down 0 1 2
 CONSENS_TRIAL=1 timeout 20 "$consens" server --node n1 >out 2>&1
 like 'a cluster is no trial' '^2 .*single node without a secret' "$? $(<out)"
 spawn_node 0 env -u CONSENS_CONFIG CONSENS_TRIAL=1 CONSENS_HTTP="127.0.0.1:${ports[0]}" CONSENS_DATA=trial "$consens" server
-is 'a trial node founds by itself' created "$(insist "http://127.0.0.1:${ports[0]}/k" -XPUT -d v)"
+is 'a trial node founds by itself' created \
+    "$(env -u CONSENS_CONFIG "$consens" put k v --endpoints "http://127.0.0.1:${ports[0]}" --timeout 30s 2>&1)"

@@ -17,11 +17,11 @@ issued=$(revision_of_write)
 
 wipe 0 1 2
 up 0 1
-start 2 --config <(cat consens.cfg; printf '    limits\n        value = 100\n') --secret secret # its upload takes minutes
+CONSENS_LIMITS_VALUE=100 start 2 # so that its upload takes minutes
 "$consens" bootstrap --from backup >out 2>&1 &
 ordering=$!
 until_true 30 has_restored 1 && until_true 30 has_restored 2
-like 'a second, different order is refused meanwhile' '^4 .*has the order of another' "$(order --wait 1s)"
+like 'a second, different order is refused meanwhile' '^4 .*has the order of another' "$(order --wait 2s)"
 kill -9 $ordering
 wait $ordering 2>/dev/null
 until_true 30 has_no_backup && waits 0
