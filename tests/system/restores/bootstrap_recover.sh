@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `consens bootstrap --from-node` recovers only on evidence, and leads the other survivors into the new cluster (Z13, Z16).
+# `consens bootstrap --from-node` recovers only on evidence, and is safe to repeat (Z13, Z16).
 # needs: time; quicker: test_start_table.c and `sim --starts`
 # shellcheck source=tests/system/restores/lib_orders.sh
 . "$(dirname "$0")/lib_orders.sh"
@@ -29,20 +29,23 @@ like 'an order to found changes nothing beside a survivor' '^4 .*n1 has the data
 down 0 2
 
 up 1 2
-like 'a voter that is given up by name is not awaited' '^0 Recovered the cluster from n2' "$(order --from-node n2 --give-up n1 --bump-revision 1000)"
+like 'a voter that is given up by name is not awaited' '^0 .*Recovered the cluster from n2' "$(order --from-node n2 --give-up n1 --bump-revision 1000)"
 is 'the empty node has joined, with the last write' 1 "$(at 2 get late)"
 is 'the revision has the chosen jump' $((issued + 1001)) "$(revision_of_write)"
 like 'a repetition changes nothing' '^0 An earlier command has recovered' "$(order --from-node n2 --give-up n1)"
+is 'the survivor keeps its old files' consens-data/n2/before-recovery-1 "$(echo consens-data/n2/before-recovery-*)"
+timeout 30 "$consens" server --node n1 >out 2>&1
+like 'the voter that was given up returns, and exits' '^65 .*move ./consens-data/n1 aside, and start this node again' "$? $(xargs -d '\n' <out)"
+mv consens-data/n1 n1-disk
 up 0
-like 'an old survivor that meets the order joins' '^0 ' "$(order --from-node n2)"
 until_true 30 is_ready 0
-is '... and keeps its old files' '1 consens-data/n1/before-recovery-1' "$(at 0 get late) $(echo consens-data/n1/before-recovery-*)"
+is '... and joins as the message says' 1 "$(at 0 get late)"
 
 until_true 30 has_warning 1 '"failures_tolerated":1'
 issued=$(revision_of_write)
 wipe 0 2
 up 0 2
-like 'a recovered cluster is recovered again, beside empty nodes' '^0 Recovered' "$(order --from-node n2)"
+like 'a recovered cluster is recovered again, beside empty nodes' '^0 .*Recovered the cluster' "$(order --from-node n2)"
 is '... and all three vote when the command returns' 3 "$("$consens" member ls | grep -c ' voter')"
 next=$(revision_of_write)
 below 'by default, the revision follows the clock' "$next" $((issued + 10 ** 12))
