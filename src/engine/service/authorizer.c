@@ -412,6 +412,12 @@ static bool check_stranger(struct authorizer *authorizer,
     if (op_row_of(number)->right == NEEDS_NOTHING) {
         return true;
     }
+    if (authorizer->settings->security == SERVICE_OPEN &&
+        inherited_leases_allow(authorizer->replica, request)) {
+        from->identity.is_inherited = true;
+        from->identity.visibility = SEES_REVISION;
+        return check_rights(authorizer, from, request, NULL, attempt);
+    }
     bool is_certain = attempt == ATTEMPT_CONFIRMED || (is_missing && is_secure);
     if (is_certain ||
         !await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_LOGIN)) {
@@ -546,12 +552,6 @@ bool authorizer_check(struct authorizer *authorizer,
             : callers_find(authorizer->callers, &request->caller, &from->identity);
     if (user != NULL) {
         return check_user(authorizer, from, request, user, attempt);
-    }
-    if (security == SERVICE_OPEN &&
-        inherited_leases_allow(authorizer->replica, request)) {
-        from->identity.is_inherited = true;
-        from->identity.visibility = SEES_REVISION;
-        return check_rights(authorizer, from, request, NULL, attempt);
     }
     if (is_login || security == SERVICE_OPEN) {
         return check_stranger(authorizer, from, request, attempt);
