@@ -394,7 +394,7 @@ static bool is_explained[START_REASONS];
 
 static bool check_remedies(void)
 {
-    enum { REMEDIES_MAX = 3 };
+    enum { REMEDIES_MAX = 4 };
     int count = 0;
     for (; plan.action == DO_REFUSE || plan.action == DO_YIELD; count++) {
         const enum start_reason reason = plan.reason;
