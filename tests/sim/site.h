@@ -121,8 +121,9 @@ struct site {
     struct site_server servers[SITE_SERVERS];
     struct site_etcd *etcd; // NULL, except in a swap
     uint32_t address_count;
-    uint32_t side; // mask: the servers on one side of the partition
-    bool waits;    // the nodes have a secret, so they found nothing by themselves
+    uint32_t side;       // mask: the servers on one side of the partition
+    bool is_drill_heard; // before its recovery, the others get the calls of the copy
+    bool waits;          // the nodes have a secret, so they found nothing by themselves
     struct site_backup backups[SITE_BACKUPS];
     uint32_t backup_count;
     struct site_command commands[SITE_COMMANDS];

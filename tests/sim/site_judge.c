@@ -223,11 +223,16 @@ void site_judge_run(struct site_server *server, const struct paxos_config *confi
     const struct settings *settings = &server->process.settings;
     server->cluster = NULL;
     server->served_us = 0;
+    // A restart within the process may take long, so an order that lasts begins again.
+    uint64_t now_us = server->machine->machines->world->now_us;
+    if (now_us < server->process.ordered_until_us + 2 * MACHINES_TURN_MS * MS) {
+        server->process.ordered_until_us = now_us + BOOTSTRAP_ORDER_MS * MS;
+    }
     server->has_config = config->member_count > 0;
     server->may_found = !settings->awaits_bootstrap && !server->has_stage &&
                         datadir_find_kept(&server->machine->files).text[0] == '\0';
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
-        server->apart_us[i] = server->machine->machines->world->now_us;
+        server->apart_us[i] = now_us;
     }
 }
 
@@ -550,9 +555,6 @@ judge_order(struct site *site, struct site_server *server, enum start_action act
         SITE_FAIL(site, "unordered", "%s replaces its files without such an order",
                   label(server));
     }
-    // The node cannot hear the command while it writes, so that time does not count.
-    server->process.ordered_until_us =
-        site->world->now_us + (BOOTSTRAP_ORDER_MS + MACHINES_TURN_MS) * MS;
     if (action == DO_RECOVER) {
         judge_survivor(site, server);
     }

@@ -52,7 +52,20 @@ static uint64_t draw_pause_us(struct site *site)
                              : random_skewed(&site->random, 300 * MS, 8 * SECOND);
 }
 
-/* The copy of a drill has neither peers nor clients until it is recovered. */
+/* The servers that cannot hear the copy of a drill. Its replies need the dialer's connection. */
+static uint32_t find_deaf(const struct site *site, bool is_recovered)
+{
+    uint32_t deaf = 0;
+    for (uint32_t i = 0; i < SITE_NAMES; i++) {
+        bool hears = is_recovered
+                         ? site_dials(&site->servers[i], &site->servers[SITE_DRILL])
+                         : site->is_drill_heard;
+        deaf |= (uint32_t)!hears << i;
+    }
+    return deaf;
+}
+
+/* Neither peers nor clients reach the copy of a drill until it is recovered. */
 static void tick(struct site *site)
 {
     const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
@@ -60,7 +73,7 @@ static void tick(struct site *site)
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         struct machine *machine = &site->machines.at[i];
         machine->cut = mask_has(site->side, i) ? ~site->side : site->side;
-        machine->cut |= mask_has(hidden, i) ? UINT32_MAX : hidden;
+        machine->cut |= i == SITE_DRILL ? find_deaf(site, hidden == 0) : hidden;
         if (site->world->now_us / (TICK_MS * MS) % WRITE_TICKS == i &&
             !mask_has(hidden, i) && machine->replica != NULL &&
             machine->paused_until_us <= site->world->now_us) {
@@ -497,7 +510,13 @@ static void drill(struct site *site, struct site_server *original)
     sim_disk_copy_image(copy->machine->disk, original->machine->disk);
     sim_disk_move(copy->machine->disk);
     site_list_nodes(site, copy);
-    if (chance(site, 500)) {
+    site->is_drill_heard = chance(site, 400);
+    if (site->is_drill_heard) { // the others try its address while the member is silent (Z9)
+        stop(site, original);
+        site_restart(site, copy);
+        site_pass(site, random_between(&site->random, 5 * SECOND, 10 * SECOND));
+    }
+    if (site->is_drill_heard || chance(site, 500)) {
         force(site, copy);
     } else {
         const struct bootstrap_order order = site_order_recovery(site, copy, UINT32_MAX);
@@ -563,6 +582,7 @@ static void end_seed(struct site *site)
 
 void site_operate(struct site *site)
 {
+    site->waits = chance(site, 850);
     heal(site, NULL);
     site_pass(site, 2 * SECOND + draw_pause_us(site));
     if (site->waits) {

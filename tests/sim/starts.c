@@ -102,7 +102,6 @@ static void begin(struct site *site, uint32_t count)
     machines->snapshot_slots = random_permille(&site->random, 500) ? 40 : 0;
     machines->idle_heartbeat_ms = 200;
     machines->patience_min_ms = 150;
-    site->waits = random_permille(&site->random, 850);
     bool joins = random_permille(&site->random, 800);
     bool rejoins = random_permille(&site->random, 600) && count > 1;
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
@@ -120,7 +119,6 @@ static void begin(struct site *site, uint32_t count)
 static void operate_swap(struct site *site)
 {
     site->etcd = alloc_zeroed(1, sizeof *site->etcd);
-    site->waits = false;
     site->machines.hooks.answer = site_take_swap_answer;
     site->machines.hooks.stored = site_etcd_finish;
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {

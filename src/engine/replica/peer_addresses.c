@@ -5,6 +5,7 @@
 #include "engine/replica/peer_addresses.h"
 
 #include "engine/replica/internal.h"
+#include "engine/replica/origin.h"
 
 #include <stdio.h>
 
@@ -56,10 +57,36 @@ static bool lives_elsewhere(const struct replica *replica, uint32_t member)
            !paxos_move_of(replica->core, member).is_silent;
 }
 
+/*
+ * True if a successor may have replied at an address that is only being tried for a silent member
+ * (Z9). That can be a recovery drill on a copy, which must not stop this cluster (Z16).
+ */
+static bool is_drill(const struct replica *replica, const struct paxos_message *message)
+{
+    const struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
+    if (id_equal(message->cluster_id, own) ||
+        !origin_is_successor(message->cluster_id, own)) {
+        return false;
+    }
+    bool is_tried = false;
+    for (uint32_t member = 0; member < NO_MEMBER; member++) {
+        const struct contact *contact = &replica->members.contacts[member];
+        bool is_sender = message->type == PAXOS_CONFIG
+                             ? message->config_message.name == contact->route.name
+                             : message->from == member;
+        is_tried |= is_sender && (members_is_on_trial(replica, member) ||
+                                  replica->now_ms < contact->trial.until_ms);
+    }
+    return is_tried;
+}
+
 bool peer_addresses_admit(struct replica *replica, const struct paxos_message *message)
 {
     uint32_t member = message->from;
     bool is_response = message->type == PAXOS_HELLO_REPLY || paxos_is_reply(message);
+    if (is_drill(replica, message)) {
+        return false;
+    }
     if (!is_response || member >= NO_MEMBER ||
         !mask_has(replica->members.roaming, member)) {
         return true;

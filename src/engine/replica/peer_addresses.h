@@ -52,8 +52,8 @@ uint32_t replica_awaited_voters(const struct replica *replica);
 /* ---- for the replica itself ---- */
 
 /*
- * False: an unconfirmed process responds while the member is heard elsewhere. The core must not see
- * it (G9).
+ * False: an unconfirmed process responds while the member is heard elsewhere (G9), or a successor
+ * at an address on trial (Z16). The core must not see it.
  */
 bool peer_addresses_admit(struct replica *replica, const struct paxos_message *message);
 /* Call these after the step of a message, and after each step that is not routine. */
