@@ -213,6 +213,9 @@ class SecureConsens(Consens):
     def prepare(self) -> None:
         self.config = ["--config", self.directory / "consens.cfg"]
         run(self.program, "init", *(f"127.0.0.1:{port}" for port in self.ports), cwd=self.directory)
+        data = self.directory / "0/data"
+        data.mkdir(mode=0o700, parents=True)
+        (data / "bootstrap").touch()  # the base may be a release without the command, which ignores the file
 
     def start(self, node: int) -> None:
         self.spawn(node, self.program, "server", *self.config, "--node", f"n{node + 1}", "--data", "data")

@@ -135,15 +135,18 @@ bool security_create(struct plan *plan, const char *directory, struct error *out
     const struct token root = secret_root_token(&secrets.lines[0]);
     char secret_path[PATH_BYTES];
     char ca_path[PATH_BYTES];
+    char mark_path[PATH_BYTES];
     char digits[2 * SECRET_BYTES + 1];
     struct cs_buffer ca = {0};
     (void)snprintf(secret_path, sizeof secret_path, "%s/secret", directory);
     (void)snprintf(ca_path, sizeof ca_path, "%s/ca.pem", directory);
+    (void)snprintf(mark_path, sizeof mark_path, "%s/bootstrap", directory);
     hex_encode(view_of(secrets.lines[0].bytes, SECRET_BYTES), digits);
     authority_append_file(&secrets, &ca);
     set_token(plan, &root);
     bool is_created = write_file(secret_path, view_of_text(digits), out_error) &&
                       write_file(ca_path, view_of_buffer(&ca), out_error) &&
+                      write_file(mark_path, view_of_text(""), out_error) &&
                       open_tls(plan, ca_path, out_error);
     buffer_fini(&ca);
     return is_created;

@@ -30,6 +30,10 @@ def trust_cluster(program, config):
     headers.clear()
 
 
+def bootstrap(program, config):
+    _output(program, config, "bootstrap")
+
+
 def add_token(program, config):
     """A user of the replicated state, not root: no fault may make a node forget or refuse it."""
     token = _output(program, config, "token", "add", "chaos", "--write", "", "--all", "--monitor",

@@ -127,6 +127,7 @@ class Round:
         return ""
 
     def _form(self):
+        access.bootstrap(self.cluster.program, self.cluster.config)
         deadline = time.monotonic() + FORM_SECONDS
         while time.monotonic() < deadline:
             self.cluster.judge_alive()

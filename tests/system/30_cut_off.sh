@@ -60,7 +60,7 @@ ask_until() { # the same, again while it is refused
 }
 ready() { [ "$(ask "$1" /-/ready -o /dev/null -w '%{http_code}')" = 200 ]; }
 three_ready() { ready 0 && ready 1 && ready 2; }
-until_true 20 three_ready
+inside 0 "$consens" bootstrap --config "$work/cut.cfg" && until_true 20 three_ready
 is "three namespaces form a cluster" 0 $?
 is "put" created "$(ask_until 0 /k -XPUT -d one)"
 role() { ask "$1" /-/status | python3 -c 'import json,sys; print(json.load(sys.stdin)["role"])'; }

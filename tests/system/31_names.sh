@@ -41,7 +41,7 @@ is "it is alive" 200 "$(code "$(url 0)/-/live")"
 hosts "10.77.0.1 n0.test" "10.77.0.2 n1.test" "10.77.0.3 n2.test"
 run 1
 run 2
-until_true 20 serves 0 k one created
+bootstrap_cluster --config names.cfg && until_true 20 serves 0 k one created
 is "once the names are known the cluster forms" 0 $?
 until_true 10 said 0 'info n0 event=peer_connected peer=n2 address=10.77.0.3:13000'
 is "the log has the peer's name and address" 0 $?

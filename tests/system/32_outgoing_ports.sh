@@ -24,6 +24,7 @@ meet() { # ADDRESS: two nodes there; the second is late
         echo 'server'
         echo "    data = \"$work/data-$ip\""
     } >"$work/$ip.cfg"
+    mark_bootstrap "$work/data-$ip" # the command would take some of the few ports
     limit_time_wait 64 # a brief connection to itself must leave a trace
     run "$ip" 0
     # What would be a connection to itself is one within 3 s (some 15 attempts from 4 ports).

@@ -64,6 +64,8 @@ is_undisturbed() { # WHAT: for 3 s each node takes a write, and nothing changes
     is "$1: no node changed its mind" "$before" "$(status 0)"
 }
 
+mark_bootstrap "$work/home"
+mark_bootstrap "$work/away" # the copies try to found a cluster, too
 homes=()
 for i in 0 1 2; do
     run home $i

@@ -69,10 +69,10 @@ old_id=$(id_of 0)
 # ---- a new cluster
 facts=$("$consens" snapshot verify --json "$work/keys.snapshot")
 revision=$(sed -E 's/.*"revision":([0-9]+).*/\1/' <<<"$facts")
-gap=1000000000000
+clock=$(((EPOCHSECONDS - $(date -ud 2025-01-01 +%s)) * 100000)) # the revision of this second
 for i in 3 1 2; do
     sed -i 's/^server$/&\n    data = new/' "$work/c.cfg"
-    like "n$i is restored" "^n$i: revision $((revision + gap)), 4 keys" "$(run 'snapshot restore' "n$i")"
+    like "n$i is restored" "^n$i: revision $revision, 4 keys" "$(run 'snapshot restore' "n$i")"
     sed -i '/^    data = new$/d' "$work/c.cfg"
 done
 stop 2
@@ -96,7 +96,7 @@ counter=$(get_until 1 counter)
 is "as of the time of the backup" yes "$([ "$counter" -ge "$before" ] && [ "$counter" -le "$after" ] && echo yes)"
 insist "$(url 2)/next" -i -XPUT -d 1 >"$work/out"
 next=$(tr -d '\r' <"$work/out" | sed -n 's/^Consens-Revision: //p')
-is "revisions go on" yes "$([ "$next" -gt $((revision + gap)) ] && echo yes)"
+is "revisions go on at the clock" yes "$([ "$next" -gt "$clock" ] && echo yes)"
 
 # ---- another machine
 kill_nine 2

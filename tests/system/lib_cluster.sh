@@ -28,6 +28,9 @@ bootstrap_cluster() {
     return 1
 }
 
+# mark_bootstrap DIRECTORY: gives that order by a file in the first node's server/data, before it starts.
+mark_bootstrap() { (umask 077 && mkdir -p "$1" && touch "$1/bootstrap"); }
+
 has_stored_log() { body_of "$1" /-/status | grep -qE '"length":([1-9][0-9]*),"durable":\1,'; }
 
 # await_disks NODE...: waits until each has a log, and all of it is on its disk. A node is ready and

@@ -70,6 +70,8 @@ class Run:
     def start(self):
         for node in self.cluster.members:
             self.cluster.start(node)
+        if self.options.secure:
+            self.cluster.bootstrap(self.cluster.program, "--config", "n1.cfg")
         # Until the etcd port serves, the store is at revision 0, and a native write could take revision 1.
         if not self.cluster.await_ready() or not any(self.read_all(1)["outcome"] == "ok" for _ in range(50)):
             raise Inconclusive("the cluster did not start")

@@ -8,8 +8,7 @@
 
 secure_init 3
 printf 'server\n    log\n        audit = 1\n' >>"$work/consens.cfg"
-start_all
-until_true 30 all_ready
+found_all
 is "the cluster is ready" 0 $?
 
 ROOT_TOKEN=$root_token /usr/bin/python3 "$here/access/rights.py" "$work/ca.pem" "${ports[@]}"

@@ -26,6 +26,7 @@ undoes() { # WHAT, NAME=VALUE...
 free_ports 1
 CONSENS_ENDPOINTS=$(url 0) undoes 'no settings' "PORT=${ports[0]}"
 "$consens" init "127.0.0.1:${ports[0]}" &>out
+mark_bootstrap data
 CONSENS_CONFIG=consens.cfg undoes 'the file of init'
 printf 'server\n    limits\n        retention = 90m\n' >>consens.cfg
 like '... to which a script can append its own retention' 'retention = 5400s' "$("$consens" config show --config consens.cfg)"

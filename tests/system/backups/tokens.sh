@@ -22,7 +22,8 @@ warnings() { as_root "$(url 0)/-/status" | grep -c 'consens token confirm'; }
 etcd() { curl -sS -m 10 "https://$(etcd_address 0)/v3/$1" "${@:2}" 2>&1; }
 
 secure_init 1 && with_etcd || exit 1
-begin first
+start 0 --data first
+bootstrap_cluster
 until_true 30 add_first
 gone=$(add gone)
 is "two users count under one idempotency key" "1 2" "$(count_with "$web") $(count_with "$gone")"

@@ -28,7 +28,7 @@ read -r _ <&7
 until_true 30 grep -q red seen
 
 kill -STOP "$watch"
-kill_nine 0 && rm -r consens-data && start 0 && until_true 30 all_ready
+kill_nine 0 && rm -r consens-data && found_all
 fill blue
 kill -CONT "$watch"
 until_true 30 grep -q blue seen

@@ -38,7 +38,7 @@ ports=("$http")
 sed -i -e "/^cluster/a\\    insecure = 1" \
     -e "/^ *http = .*:$http/{p;s|http = .*|client-secure = \"tcp://127.0.0.1:$second\"|}" "$work/consens.cfg"
 start 0 --data "$work/single"
-until_true 30 is_ready 0
+bootstrap_cluster && until_true 30 is_ready 0
 is 'a single node with both addresses is ready' 0 $?
 scenario mixed $((http + 20000)) "$second"
 until_true 10 has_logged client-secure unknown_key

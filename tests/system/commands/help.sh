@@ -130,7 +130,7 @@ begin "$on_terminal ready --wait 60s" && prints 'waiting for a node' && end
 
 # ---- the examples with other nodes
 runs recover
-gives 0 'can jump again' "$on_terminal snapshot restore rescued.snap --data restored"
+gives 0 'rises above all earlier ones' "$on_terminal snapshot restore rescued.snap --data restored"
 mkdir others && cd others || exit 1
 begin "$(example etcd)"
 is_healthy() { [ "$(code localhost:2379/health)" = 200 ]; }
@@ -147,6 +147,7 @@ gives 73 'subdirectory.*--node NAME' 'consens recover rescued.snap --data consen
 mkdir ../secure && cd ../secure || exit 1
 for command in init config ca; do runs "$command"; done
 for node in n1 n2 n3; do begin "consens server --config consens.cfg --node $node"; done
+runs bootstrap 'Founded the cluster'
 for node in n1 n2 n3; do consens ready --config consens.cfg --node "$node" --wait 30s; done
 runs token
 runs top

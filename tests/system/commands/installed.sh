@@ -16,8 +16,7 @@ ip link set lo up && cd "$work" && chmod 755 . && mkdir -p bin etc/consens && in
 printf '#!/bin/sh\nSUDO_COMMAND="/usr/bin/$*" exec "$@"\n' >bin/sudo
 chmod +x bin/sudo
 export PATH=$work/bin:$PATH
-start_all
-until_true 30 all_ready || exit 1
+found_all || exit 1
 
 # gives CODE PATTERN COMMAND...: its exit code, and all that it prints, which stays in `out`.
 gives() {

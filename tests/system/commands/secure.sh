@@ -32,6 +32,8 @@ is '... which leaves the file of init alone' "$before" "$(cat consens.cfg)"
 
 # ---- tokens, right after the start
 start_all
+root bootstrap &>bootstrap.log &
+helpers+=($!)
 root token add web --write web/ --read shared/ >web.token
 is 'a token is added while the nodes are starting' 0 $?
 like '... and is alone on stdout' '^cs1_[0-9a-f]{64}_[0-9a-f]{64}$' "$(tr '\n' ' ' <web.token | xargs)"

@@ -10,6 +10,7 @@ unset CONSENS_FENCE CONSENS_ENDPOINTS XDG_CONFIG_HOME XDG_DATA_HOME
 node=tcp://127.0.0.1:$((ports[0] + 20000)) dead=tcp://127.0.0.1:$((ports[1] + 20000))
 consens init "127.0.0.1:${ports[0]}" --data "$work/data" >out 2>&1
 spawn_node 0 env CONSENS_LOG_SEGMENT=40M "$consens" server --config consens.cfg --node n1
+bootstrap_cluster
 consens ready --config consens.cfg --node n1 --wait 30s
 is 'the node is ready' 0 $?
 consens token add reader --read '' --all --config consens.cfg >reader.token 2>out

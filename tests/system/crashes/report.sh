@@ -93,6 +93,7 @@ like 'which is complete' ' (run_engine|log_thread_run)@.*"$' "$report"
 . "$here/lib_secure.sh"
 rm -rf consens-data*
 secure_init 1 && with_etcd
+mark_bootstrap consens-data
 node=(env CONSENS_ETCD="$(etcd_address 0)" CONSENS_THREADS=2 "$consens" server --config consens.cfg --node n1)
 plant none
 fatal=0

@@ -112,6 +112,7 @@ secure_init 1
 printf 'server\n    tls\n        client-ca = "secure/clients.pem"\n' >>../consens.cfg
 with_etcd
 start 0 --data secure/data
+bootstrap_cluster
 until_true 30 all_ready
 token=$("$consens" token add web --write web/ --config ../consens.cfg 2>/dev/null)
 all=https://$(etcd_address 0)

@@ -42,6 +42,10 @@ restored() { # FILE: prints a digest of what `consens snapshot restore` makes of
     rm -rf restored
     PORT=${ports[0]} "$consens" snapshot restore "$1" --data restored | head -n 1 && cat restored/snapshot-* | sha256sum
 }
+restore_on_terminal() { # FILE: only there does the command announce the jump, which follows when the cluster forms
+    rm -rf restored
+    PORT=${ports[0]} /usr/bin/python3 "$here/terminal.py" show "$consens" snapshot restore "$1" --data restored | paste -sd ' '
+}
 
 if [ -n "${KEYS:-}" ]; then
     etcd_cluster 1
@@ -104,12 +108,12 @@ stop_etcd
 # ---- consens restores the same ----
 "$consens" snapshot convert backup converted.db >/dev/null 2>&1
 is 'a converted backup restores as the backup does' "$(restored backup)" "$(restored converted.db)"
-like 'the saved file makes the jump too' "revision $((last + 10 ** 12))," "$(restored first.db)"
+like 'the saved file makes the jump too' "revision $last,.*rises above" "$(restore_on_terminal first.db)"
 if is_long; then
     serve_in_etcd first.db
     ctl "$etcd" defrag >/dev/null && ctl "$etcd" snapshot save unchanged.db >/dev/null
     stop_etcd
-    like 'a file that etcd has saved again is its own, even at the same revision' "revision $last," "$(restored unchanged.db)"
+    like 'and so does one that etcd has saved again' "revision $last,.*rises above" "$(restore_on_terminal unchanged.db)"
 fi
 
 # ---- JSON, and clients that do not read ----

@@ -52,6 +52,8 @@ class Cluster(Nodes):
                 self.spawn(node, [self.consens, "server", *options], CONSENS_ETCD=f"127.0.0.1:{self.etcd_ports[node]}",
                            CONSENS_LOG_SEGMENT="40M", CONSENS_LIMITS_HISTORY="8M",
                            **({} if self.tls else {"PORT": str(port), "CLUSTER": others}))
+        if self.tls and not self.headers:
+            self.bootstrap(self.consens)
         until("the nodes are ready", lambda: all(http_request(port, "GET", "/-/ready", tls=self.tls)[0] == 200 for port in self.ports))
         self.healthy_port = self.ports[-1]
         if self.tls and not self.headers:

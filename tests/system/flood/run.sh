@@ -16,7 +16,7 @@ secure_init 3
 spawn_node 0 env -C "$work" prlimit --nofile=4096 "$consens" server --config consens.cfg --node n1
 start 1
 start 2
-until_true 30 all_ready
+bootstrap_cluster && until_true 30 all_ready
 is "three secure nodes are ready" 0 $?
 token=$(cd "$work" && "$consens" token add web --write web/ --config consens.cfg)
 like "a client has a token" '^cs1_' "$token"

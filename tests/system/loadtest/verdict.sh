@@ -15,7 +15,7 @@ start 1 CLUSTER=
 mkdir secure && (cd secure && "$consens" init "127.0.0.1:${ports[2]}" &>/dev/null) || exit 1
 CONSENS_ETCD=$(etcd_address 2) spawn_node 2 env -C secure "$consens" server --config consens.cfg --node n1
 until_true 30 is_ready 0 && until_true 30 is_ready 1 &&
-    "$consens" ready --config secure/consens.cfg --wait 30s >/dev/null || exit 1
+    bootstrap_cluster --config secure/consens.cfg || exit 1
 
 tcp() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
 grpc() { echo "http://$(etcd_address "$1")"; }
@@ -64,6 +64,7 @@ load --protocol grpc --endpoints "https://$(etcd_address 2)" --ca secure/ca.pem 
 like "grpc: in the server's words" 'user name is empty' "$(warnings)"
 like 'a failed preload gives the cause too' 'needs a token' "$("$loadtest" --endpoints "$(tcp 2)" --preload --keys 1 2>&1)"
 
+is 'a secure local cluster forms' '0 None not_checked True' "$(load --local 3 --secure --program "$consens")"
 load --local 3 --program "$consens" --nemesis kill,pause,partition --duration 3s --timeout 1s >/dev/null
 is 'a short run has each fault' 'kill partition pause' "$(json '*sorted({f["kind"] for f in r["faults"]})')"
 like '... and says that they were shortened' faults_shortened "$(verdict)"

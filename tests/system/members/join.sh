@@ -38,7 +38,8 @@ JOIN=$(url 1) named 2
 named 3 --join "$(url 0)" --replica
 expect "with a third, both get a vote; a replica gets none" "3 0 1" 0
 is "the replica reads what was written before" v "$(get_until 3 k)"
-is "no joiner believes that it formed a cluster" "" "$(grep -l formed_anew node-*.log)"
+id=$(field 0 cluster_id)
+like "no joiner has formed a cluster of its own" "^($id ){3}[0-9a-f]{32}$" "$(for i in 1 2 3 0; do field $i cluster_id; done | xargs)"
 
 kill_nine 3
 is "the founder is removed" 200 "$(code -XDELETE "$(url 0)/-/members/n0")"
@@ -103,6 +104,7 @@ kill_nine 5
 # ---- secure ----
 (umask 077 && printf '%064d\n' 1 >secret && printf '%064d\n' 2 >other)
 named 4 --secret secret
+bootstrap_cluster --endpoints "https://localhost:${ports[4]}" --secret secret
 try --node n5 --http "127.0.0.1:${ports[5]}" --secret other --join="https://localhost:${ports[4]}"
 like "another secret is refused" "^2 .*does not follow from this node's secret" "$rc $(tr '\n' ' ' <<<"$out")"
 try --node n5 --http "127.0.0.1:${ports[5]}" --join="$(url 4)"

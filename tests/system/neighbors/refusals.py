@@ -85,6 +85,7 @@ class Node(Nodes):
         self.data = "accounts" if self.has_accounts and not self.tls else credential
         if credential == "certificate" and not os.path.exists(self.data):
             shutil.copytree("accounts", self.data)
+        self.needs_bootstrap = credential == "curve" and not os.path.exists(self.data)
         self.log_of(0).touch()
         self.log_start = self.log_of(0).stat().st_size
         command, settings = self.command()
@@ -106,6 +107,8 @@ class Node(Nodes):
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
+            if self.needs_bootstrap:
+                self.bootstrap(PROGRAM, *as_root())
             mark = "event=leading" if self.credential == "curve" else "ready to serve"
             until(lambda: mark.encode() in self.log_of(0).read_bytes()[self.log_start:])
             self.root = self.connect_root()
@@ -139,10 +142,13 @@ class Node(Nodes):
                 self.root.answer()
 
 
+def as_root():
+    return ["--secret", "secret", "--endpoints", f"tcp://{HERE}:{Node.client_port}"]
+
+
 @functools.cache
 def curve_tokens():
-    as_root = ["--secret", "secret", "--endpoints", f"tcp://{HERE}:{Node.client_port}"]
-    return {user: [run("token", "add", user, "--read", "", "--all", *as_root)] for user in USERS[1:]}
+    return {user: [run("token", "add", user, "--read", "", "--all", *as_root())] for user in USERS[1:]}
 
 
 @functools.cache

@@ -51,6 +51,7 @@ urls() { grep -oE "\"($1)\":\[?\"[^\"]*" | sed 's/.*"//' | xargs; } # FIELDS, of
 # ---- one node, as with docker run -p 8080:3000 -p 28080:23000; container 5 is another cluster
 run_node 4 CONSENS_INSECURE=1
 run_node 5 CONSENS_INSECURE=1
+for i in 4 5; do bootstrap_cluster --endpoints tcp://10.79.0.$i:23000; done
 single=(127.0.0.1:{8080,3000}'=10.79.0.4:3000' 127.0.0.1:12379=10.79.0.4:2379 127.0.0.1:23000=10.79.0.5:23000)
 map "${single[@]}" 127.0.0.1:28080=10.79.0.4:23000
 until_true 30 responds http://localhost:8080 && until_true 30 responds http://10.79.0.5:3000
@@ -84,8 +85,6 @@ kill_nine 5
 
 # ---- three secure nodes, published on the host as with a compose file; container 5 is a client
 "$consens" init 127.0.0.1:3000 >/dev/null 2>&1
-CONSENS_TOKEN=$("$consens" token root --config consens.cfg)
-export CONSENS_TOKEN CURL_CA_BUNDLE=$work/ca.pem
 shared=(CONSENS_NODES='n1,n2,n3' CONSENS_SECRET="$work/secret")
 run_member() {
     run_node "$1" "${shared[@]}" CONSENS_NODE="n$1" CONSENS_HTTP_ADVERTISE="https://kv.example:300$1" \
@@ -98,6 +97,9 @@ for i in 1 2 3; do
 done
 map "${published[@]}" 127.0.0.1:3000=10.79.0.2:3000 127.0.0.1:23000=10.79.0.2:23000 \
     10.79.0.100:3000=10.79.0.1:3000,10.79.0.2:3000 10.79.0.100:23000=10.79.0.3:23000
+bootstrap_cluster --endpoints https://localhost:3001 --secret secret
+CONSENS_TOKEN=$("$consens" token root --config consens.cfg)
+export CONSENS_TOKEN CURL_CA_BUNDLE=$work/ca.pem
 inner_list() { inside 5 curl -s -m 10 https://n1:2379/v3/cluster/member/list -d '{}' | urls clientURLs; }
 has_inner_list() { [ "$(inner_list)" = 'https://n1:2379 https://n2:2379 https://n3:2379' ]; }
 until_true 30 has_inner_list

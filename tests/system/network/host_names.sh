@@ -13,6 +13,7 @@ openssl req -x509 -newkey ed25519 -nodes -subj /CN=kv.test -addext subjectAltNam
 "$consens" init 127.0.0.1:4000 &>/dev/null
 spawn_node 0 env CONSENS_HTTP_NAMES=kv.test PORT=3000 CONSENS_CLIENT_ADVERTISE=tcp://127.0.0.1:23000 "$consens" server --etcd 127.0.0.1:2379
 spawn_node 1 env CONSENS_CLIENT_ADVERTISE=tcp://127.0.0.1:24000 "$consens" server --config consens.cfg --node n1
+bootstrap_cluster
 cat >haproxy.cfg <<END
 defaults
     mode http

@@ -51,7 +51,7 @@ describe six \
 hosts=('[::1]' six.test '[2001:db8::3]')
 clients=('tcp://[::1]:23000' tcp://six.test:23001 'tcp://[2001:db8::3]:23002')
 for i in 0 1 2; do run "$i"; done
-until_true 30 all_ready
+bootstrap_cluster --config "$file" && until_true 30 all_ready
 is 'three nodes form a cluster over IPv6' 0 $?
 says 'a name with only an AAAA record is found' 0 'peer_connected peer=n1 address=[2001:db8::2]:13001'
 says 'a name with both families is IPv6 if its node has no IPv4' 1 \
@@ -133,7 +133,7 @@ describe four 'http=localhost:3000 peer=tcp://both.test:13000' \
     'http=0.0.0.0:3001 peer-advertise=tcp://both.test:13001' 'http=localhost:3002'
 hosts=(127.0.0.1 127.0.0.1 127.0.0.1)
 for i in 0 1 2; do run "$i"; done
-until_true 30 all_ready
+bootstrap_cluster --config "$file" && until_true 30 all_ready
 is 'names with both families stay IPv4' 0 $?
 ask put key four --endpoints tcp://both.test:23001 >/dev/null
 is 'clients reach IPv4 nodes by such names' four "$(ask get key --endpoints tcp://localhost:23002)"

@@ -88,7 +88,7 @@ form_cluster() {
         printf 'server\n    log\n        segment = 40M\n'
     } >"$work/config"
     for i in 0 1 2; do start_routed "$i"; done
-    until_true 60 all_ready && lead 0
+    bootstrap_cluster --config config && until_true 60 all_ready && lead 0
 }
 lead() { until_true 30 "$consens" leader "n$1" --config "$work/config" >/dev/null 2>&1; }
 count_logged() { cat "$work"/node-?.log | grep -c "event=$1"; } # EVENT

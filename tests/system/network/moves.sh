@@ -55,6 +55,11 @@ expect() { # what, command
     until_true 25 "${@:2}"
     is "$1" 0 $?
 }
+bootstrap_at() { # cluster, options; this script resolves none of the nodes' names
+    local i endpoints=
+    for i in 1 2 3; do endpoints+="${endpoints:+,}tcp://${hosts_of[$1-$i]}:23000"; done
+    bootstrap_cluster --endpoints "$endpoints" "${@:2}"
+}
 found() { # cluster, three addresses
     local cluster=$1 i
     shift
@@ -87,6 +92,8 @@ for i in 1 2 3; do run late-$i 127.6.0.$i; done
 echo '127.6.0.4 n4.test' >late-4.hosts
 printf 'cluster\n    insecure = 1\n    node\n        n4\n            http = "n4.test:3000"\n' >joiner.cfg
 run late-4 127.6.0.4 --config joiner.cfg --join=http://service.test:3000
+bootstrap_at stale --secret secret
+for cluster in six ours theirs; do bootstrap_at $cluster; done
 for cluster in stale six ours theirs ring; do expect "$cluster forms" has_switched $cluster; done
 
 # ---- the faults ----
@@ -114,6 +121,7 @@ names ours-1 127.3.0.1 127.3.0.2 127.3.0.3,127.3.0.13
 names ours-3 127.3.0.1 127.3.0.2 127.3.0.13
 run ours-3 127.3.0.13
 
+bootstrap_at late
 expect "founders use all addresses of a name, and that of a caller" are_ready late-{1,2,3}
 printf '%s\n' '127.6.0.4 n4.test' '127.6.0.4 service.test' '127.6.0.2 service.test' \
     '127.6.0.2 n2.test' '127.6.0.1 n1.test' '127.6.0.3 n3.test' >late-4.hosts

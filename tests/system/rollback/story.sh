@@ -70,6 +70,7 @@ else
 fi
 etcd=(consens etcd)
 start_nodes
+[ "$case" = swapped ] || must consens bootstrap
 must until_true 60 admin put load/0 0
 
 back_up() {

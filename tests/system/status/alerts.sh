@@ -31,7 +31,7 @@ mapfile -t codes < <(grep -oP '\bcode=~"\K[^"]+' "$rules" | tr '|' '\n')
 is 'each response code exists' '' \
     "$(for word in "${codes[@]}"; do grep -q "X(CS_[A-Z_]*, \"$word\"" "$here/../../src/base/status.h" || echo "$word"; done)"
 
-until_true 30 all_ready
+bootstrap_cluster && until_true 30 all_ready
 as_root "$(url 0)/k" -XPUT -d v >out
 as_root "$(url 0)/-/snapshot" >out
 as_root "$(url 0)/-/nothing" >out

@@ -16,7 +16,7 @@ start 1 --secret secret-of-n2
 CHAOS_CONTROL=$work/control LD_PRELOAD=$preload start 2
 members() { as_root "$(url 0)/-/members" | jq -ec "$1"; }
 finds() { as_root "$(url "$1")/-/status" | jq -r '.findings[]' | grep -E "$2"; } # node, pattern
-until_true 30 all_ready
+bootstrap_cluster && until_true 30 all_ready
 until_true 10 members 'all(.members[]; .report.serves)' >/dev/null
 is 'all members have the release of the program' "[\"$(field 0 version)\"]" \
     "$(members '[.members[] | .version, .report.release] | unique')"

@@ -64,7 +64,7 @@ case_outages() {
     end 0 2
     await grep -q event=survivor node-1.log
     reads lost-majority 1
-    like 'the value for a recovery is a field' 'CONSENS_RECOVER=n2:[0-9a-f]{32}: ' "$(field 1 recovery)"
+    like 'the command for a recovery is a field' 'consens bootstrap --from-node n2 ' "$(field 1 recovery)"
     begin 0 2
     has_all 0 1 2
 }
