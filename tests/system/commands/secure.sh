@@ -33,10 +33,12 @@ is '... which leaves the file of init alone' "$before" "$(cat consens.cfg)"
 # ---- tokens, right after the start
 start_all
 root bootstrap &>bootstrap.log &
-helpers+=($!)
+founding=$!
 root token add web --write web/ --read shared/ >web.token
 is 'a token is added while the nodes are starting' 0 $?
-like '... and is alone on stdout' '^cs1_[0-9a-f]{64}_[0-9a-f]{64}$' "$(tr '\n' ' ' <web.token | xargs)"
+wait $founding
+is '... and consens bootstrap founds their cluster' 0 $?
+like 'the token is alone on stdout' '^cs1_[0-9a-f]{64}_[0-9a-f]{64}$' "$(tr '\n' ' ' <web.token | xargs)"
 endpoints=() urls=()
 for i in 0 1 2; do
     endpoints+=("tcp://127.0.0.1:$((ports[i] + 20000))")

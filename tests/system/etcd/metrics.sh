@@ -135,7 +135,7 @@ list_empty() { # NAMESPACE JOB
         query "$expression" | grep -qE '"value":\[[0-9.]+,"[0-9]' || echo "$expression"
     done < <(list_queries "$@")
 }
-fills_all() { as_root "$(url 0)/a" >/dev/null && [ -z "$(list_empty "$@")" ]; }
+fills_all() { ctl put a 2 >/dev/null && as_root "$(url 0)/a" >/dev/null && [ -z "$(list_empty "$@")" ]; }
 until_true 30 fills_all '.*' consens
 is 'each query of the dashboard has a result in a plain job' '' "$(list_empty '.*' consens)"
 until_true 30 fills_all b kv

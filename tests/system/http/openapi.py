@@ -179,6 +179,7 @@ def check_pages():
 def check_tokens():
     check(201, "PUT", "/-/tokens/{name}", "", {"read": ["a/"], "https_only": True}, name="openapi")
     check(412, "POST", "/-/tokens/{name}", "", {}, name="openapi")
+    check(200, "POST", "/-/tokens/{name}/confirm", name="openapi")
     check(200, "GET", "/-/tokens")
     check(200, "DELETE", "/-/tokens/{name}", name="openapi")
     check(401, "GET", "/-/status", "", None, {"Authorization": "Bearer none"})

@@ -64,7 +64,7 @@ load --protocol grpc --endpoints "https://$(etcd_address 2)" --ca secure/ca.pem 
 like "grpc: in the server's words" 'user name is empty' "$(warnings)"
 like 'a failed preload gives the cause too' 'needs a token' "$("$loadtest" --endpoints "$(tcp 2)" --preload --keys 1 2>&1)"
 
-is 'a secure local cluster forms' '0 None not_checked True' "$(load --local 3 --secure --program "$consens")"
+is 'a secure local cluster forms' '0 None not_checked True' "$(load --local 3 --secure --program "$consens" --duration 2s)"
 load --local 3 --program "$consens" --nemesis kill,pause,partition --duration 3s --timeout 1s >/dev/null
 is 'a short run has each fault' 'kill partition pause' "$(json '*sorted({f["kind"] for f in r["faults"]})')"
 like '... and says that they were shortened' faults_shortened "$(verdict)"

@@ -97,7 +97,7 @@ for i in 1 2 3; do
 done
 map "${published[@]}" 127.0.0.1:3000=10.79.0.2:3000 127.0.0.1:23000=10.79.0.2:23000 \
     10.79.0.100:3000=10.79.0.1:3000,10.79.0.2:3000 10.79.0.100:23000=10.79.0.3:23000
-bootstrap_cluster --endpoints https://localhost:3001 --secret secret
+bootstrap_cluster --endpoints https://localhost:3001,https://localhost:3002,https://localhost:3003 --secret secret
 CONSENS_TOKEN=$("$consens" token root --config consens.cfg)
 export CONSENS_TOKEN CURL_CA_BUNDLE=$work/ca.pem
 inner_list() { inside 5 curl -s -m 10 https://n1:2379/v3/cluster/member/list -d '{}' | urls clientURLs; }
