@@ -4,7 +4,9 @@
  */
 #include "client/discovery.h"
 
+#include "base/text.h"
 #include "config/environment.h"
+#include "protocol/api/access.h"
 #include "protocol/api/ops.h"
 
 #include <string.h>
@@ -210,7 +212,10 @@ static void note_identity(struct links *links,
     identity->is_withheld = status == CS_UNAUTHORIZED && links->cluster == 0;
     if (status == CS_UNAUTHORIZED && links->cluster != 0 && response->id == IDENTITY_ID) {
         link->denial = LINK_DENIED;
-        link->report.refusal = "the node needs a valid token, or a user and a password";
+        link->report.refusal =
+            view_is_text(response->detail, USER_SUSPENDED)
+                ? USER_SUSPENDED
+                : "the node needs a valid token, or a user and a password";
     }
     if (report != NULL && report->cluster != 0) {
         identity->cluster = report->cluster;

@@ -56,8 +56,7 @@ static bool write_offline(void)
     const struct source_note note = {PREDECESSOR, .backup = source};
     struct error why = {0};
     restore_prepare(backup.kv, &backup.head, "", ORDER.jump);
-    int code = restore_write(&fixture->files, backup.kv, &backup.head, &note, INCARNATION,
-                             NULL, &why);
+    int code = restore_write(&fixture->files, &backup, &note, INCARNATION, NULL, &why);
     assert_true(code == 0 || why.text[0] != '\0');
     backup_fini(&backup);
     return code == 0;

@@ -377,8 +377,9 @@ write_directory(struct restores *self, struct machine *machine, struct source so
     snapshot_reader_close(&reader);
     CHECK(kv != NULL);
     restore_prepare(kv, &head, OPTIONS[source.word].word, OPTIONS[source.word].jump);
-    int code = restore_write(&machine->files, kv, &head, &(struct source_note){0},
-                             machines_draw_id(&self->machines), NULL, &error);
+    int code = restore_write(&machine->files, &(struct backup){.kv = kv, .head = head},
+                             &(struct source_note){0}, machines_draw_id(&self->machines),
+                             NULL, &error);
     kv_destroy(&kv);
     return code;
 }

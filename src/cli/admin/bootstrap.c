@@ -263,14 +263,20 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
             report->name);
         return CLI_CONFLICT;
     }
-    if (order->is_question && !is_any_busy(founders)) {
+    bool is_due = order->is_question || (!job->has_acted && !report->has_quorum);
+    if (is_due && !is_any_busy(founders)) {
         // After a recovery that was interrupted, the order only leads the other survivors there.
         job->has_acted = !report->has_quorum;
         memcpy(order->cluster, report->cluster,
                job->has_acted ? sizeof order->cluster : 0);
         founders_give_order(founders);
     }
-    return report->has_quorum && is_serving(job, report->cluster) ? CLI_OK : CLI_CONTINUE;
+    if (!report->has_quorum || !is_serving(job, report->cluster)) {
+        return CLI_CONTINUE;
+    }
+    job->has_acted &=
+        strcmp(report->cluster, order->cluster) != 0; // or its quorum has returned
+    return CLI_OK;
 }
 
 static int judge(struct bootstrap *job, struct error *out)
@@ -399,12 +405,16 @@ static void print_result(struct bootstrap *job)
                          ? "Founded the cluster %s\n"
                          : "The cluster %s exists already. Nothing was changed\n",
                      cluster);
+    } else if (order->kind == BOOTSTRAP_RECOVER && job->has_acted) {
+        terminal_say(
+            stdout,
+            "Recovered the cluster from %s, as %s. Writes that only the lost nodes had are lost\n",
+            order->survivor, cluster);
     } else if (order->kind == BOOTSTRAP_RECOVER) {
         terminal_say(
             stdout,
-            "%s the cluster from %s, as %s. Writes that only the lost nodes had are lost\n",
-            job->has_acted ? "Recovered" : "An earlier command has recovered",
-            order->survivor, cluster);
+            "The cluster %s was recovered from %s earlier, and has a quorum. It was not recovered again\n",
+            cluster, order->survivor);
     } else if (job->has_acted) {
         terminal_say(stdout, "Restored the backup as the cluster %s\n", cluster);
         (void)fputs(job->advice, stdout);

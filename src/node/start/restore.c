@@ -27,15 +27,14 @@ void restore_prepare(struct kv *kv,
 }
 
 int restore_write(const struct files *files,
-                  struct kv *kv,
-                  const struct snapshot_head *head,
+                  struct backup *backup,
                   const struct source_note *source,
                   struct paxos_id incarnation,
                   struct progress_bar *progress,
                   struct error *out_error)
 {
-    struct wal_base base = snapshot_base_of(head);
-    base.origin = head->cluster_id;
+    struct wal_base base = snapshot_base_of(&backup->head);
+    base.origin = backup->head.cluster_id;
     int error = restored_format(files, &base, incarnation);
     if (error == ENOTEMPTY) {
         (void)error_set(
@@ -48,7 +47,7 @@ int restore_write(const struct files *files,
     error = error == 0 ? note_write_source(files, source) : error;
     if (error != 0) {
         (void)error_set(&why, "%s", files_strerror(error).text);
-    } else if (state_file_write_shown(files, kv, head, progress, &why)) {
+    } else if (state_file_write_shown(files, backup->kv, &backup->head, progress, &why)) {
         return ENGINE_EXIT_OK;
     }
     (void)error_set(
@@ -153,6 +152,8 @@ static int convert(const struct settings *settings,
                                            restore_source_of(backup), false};
         kv_suspend_tokens(backup->kv);
         restore_prepare(backup->kv, &backup->head, order->word, jump);
+        // 0.10.0 restores the same file without suspending its tokens, and must not meet this state.
+        backup->head.cluster_id.low ^= backup->head.level >= LEVEL_SUSPENDED_TOKENS;
     }
     return code;
 }
@@ -186,8 +187,8 @@ int restore_directory(const struct settings *settings,
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,
                                       .keys = kv_item_count(backup->kv)};
-    code = restore_write(&files, backup->kv, &backup->head, &source, directory_draw_id(),
-                         order->progress, &why);
+    code = restore_write(&files, backup, &source, directory_draw_id(), order->progress,
+                         &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
                         why.text);

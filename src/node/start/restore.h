@@ -83,8 +83,7 @@ void restore_prepare(struct kv *kv,
  * prefixes the error message with "the data directory PATH".
  */
 int restore_write(const struct files *files,
-                  struct kv *kv,
-                  const struct snapshot_head *head,
+                  struct backup *backup,
                   const struct source_note *source,
                   struct paxos_id incarnation,
                   struct progress_bar *progress,

@@ -32,7 +32,7 @@ up 1 2
 like 'a voter that is given up by name is not awaited' '^0 .*Recovered the cluster from n2' "$(order --from-node n2 --give-up n1 --bump-revision 1000)"
 is 'the empty node has joined, with the last write' 1 "$(at 2 get late)"
 is 'the revision has the chosen jump' $((issued + 1001)) "$(revision_of_write)"
-like 'a repetition changes nothing' '^0 An earlier command has recovered' "$(order --from-node n2 --give-up n1)"
+like 'a repetition changes nothing' '^0 .*recovered from n2 earlier' "$(order --from-node n2 --give-up n1)"
 is 'the survivor keeps its old files' consens-data/n2/before-recovery-1 "$(echo consens-data/n2/before-recovery-*)"
 timeout 30 "$consens" server --node n1 >out 2>&1
 like 'the voter that was given up returns, and exits' '^65 .*move ./consens-data/n1 aside, and start this node again' "$? $(xargs -d '\n' <out)"

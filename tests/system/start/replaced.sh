@@ -39,6 +39,7 @@ like '... but gives the other one no quorum' '^50.$' "$(code -XPUT "$(url $((3 -
 says '... and says why it has none itself' $noted 'no longer votes' status
 is '... without advice to start nodes, or to recover again' '' "$(field $noted warnings | grep -E 'Start or reconnect|--from-node')"
 end 1 2
+cp d/n1/replaced d/n2 # or it would exit before the order reaches it
 begin 0
 for i in 1 2; do CONSENS_REJOIN=1 begin $i; done
 bootstrap_cluster --config c.cfg --from-node n0
