@@ -161,14 +161,6 @@ static void write_note(struct note *note, const struct path *directory)
     }
 }
 
-static bool is_same_file(const char *left, const char *right)
-{
-    struct stat first;
-    struct stat second;
-    return stat(left, &first) == 0 && stat(right, &second) == 0 &&
-           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
-}
-
 /* ---- the comparison ---- */
 
 static const char *without_dot(const char *path)
@@ -218,7 +210,7 @@ static bool may_be_mistake(const struct settings *settings, const char *last)
 static enum contents find_hidden(const struct settings *settings, const struct note *note)
 {
     const char *last = note->last.text;
-    if (last[0] != '/' || is_same_file(last, settings->data_directory) ||
+    if (last[0] != '/' || nearby_data_is_same(last, settings->data_directory) ||
         inspect(settings->data_directory) != CONTENTS_UNWRITTEN) {
         return CONTENTS_UNWRITTEN;
     }
@@ -253,7 +245,7 @@ void last_directory_record(const struct settings *settings)
     struct note note;
     struct path own;
     if (read_note(settings, &note) && make_absolute(settings->data_directory, &own) &&
-        !is_same_file(note.last.text, own.text) &&
+        !nearby_data_is_same(note.last.text, own.text) &&
         find_hidden(settings, &note) == CONTENTS_UNWRITTEN) {
         write_note(&note, &own);
     }

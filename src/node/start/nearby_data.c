@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -56,6 +57,14 @@ static void close_listing(DIR *listing)
     if (listing != NULL) {
         (void)closedir(listing);
     }
+}
+
+bool nearby_data_is_same(const char *left, const char *right)
+{
+    struct stat first;
+    struct stat second;
+    return stat(left, &first) == 0 && stat(right, &second) == 0 &&
+           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
 }
 
 static bool has_etcd_log(const char *directory)

@@ -9,6 +9,9 @@
 
 #include "config/settings.h"
 
+/* True if both paths exist, and lead to one file or directory. */
+bool nearby_data_is_same(const char *left, const char *right);
+
 /* True for the folder `member` of a data-dir. */
 bool nearby_data_is_member(const char *directory);
 /* True for etcd's data directory, its folder `member`, the folders in that, and its --wal-dir. */

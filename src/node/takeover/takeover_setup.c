@@ -4,7 +4,6 @@
 #include "node/start/nearby_data.h"
 
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { PATH_BYTES = AS_ETCD_TEXT_BYTES + 32 };
@@ -80,15 +79,6 @@ bool takeover_setup_check_limits(const struct as_etcd *given, struct error *out_
 
 /* ---- the working directory ---- */
 
-static bool is_same_file(const char *left, const char *right)
-{
-    struct stat left_status;
-    struct stat right_status;
-    return stat(left, &left_status) == 0 && stat(right, &right_status) == 0 &&
-           left_status.st_dev == right_status.st_dev &&
-           left_status.st_ino == right_status.st_ino;
-}
-
 bool takeover_setup_check_relative(const struct as_etcd *given, struct error *out_error)
 {
     static const char *const PLACES[] = {"/var/lib/etcd/", "/"}; // etcd's; Kubernetes'
@@ -96,7 +86,7 @@ bool takeover_setup_check_relative(const struct as_etcd *given, struct error *ou
          i++) {
         char other[PATH_BYTES];
         (void)snprintf(other, sizeof other, "%s%s", PLACES[i], given->directory);
-        if (nearby_data_is_etcd(other) && !is_same_file(other, given->directory)) {
+        if (nearby_data_is_etcd(other) && !nearby_data_is_same(other, given->directory)) {
             return error_set(out_error,
                              "the data-dir %s is empty in this working directory, but %s "
                              "has data. Give data-dir as an absolute path: that one to "
