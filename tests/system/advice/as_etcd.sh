@@ -126,6 +126,17 @@ case_a_removed_member_returns() {
     has_all 0 1 2
 }
 
+case_a_relative_directory_is_empty() { # the node has run in /, as under Kubernetes
+    cluster 0
+    end 0
+    roots[0]=${work#/}/d
+    begin 0
+    exits 0 'is empty in this working directory' 'Give data-dir as an absolute path: that one to serve its data'
+    roots[0]=$work/d
+    begin 0
+    has_all 0
+}
+
 # ---- recovery
 
 case_the_flag_is_on_the_older_survivor() {
@@ -139,6 +150,17 @@ case_the_flag_is_on_the_older_survivor() {
     begin 1 --force-new-cluster
     add 1 2
     has_all 1 2
+}
+
+case_two_members_are_empty() {
+    cluster 0 1 2
+    lose 1 2
+    begin 1 2 --initial-cluster-state=existing
+    sees 0 'If the missing data is permanently lost, restart a node that has data with force-new-cluster (n0)'
+    end 0 1 2
+    begin 0 --force-new-cluster
+    add 0 1 2
+    has_all 0 1 2
 }
 
 case_the_manual_recovers_from_a_lost_majority() {

@@ -64,6 +64,9 @@ add_replica() { # NODE MEMBER: the node's file lists only itself
     ready "$1"
 }
 
+begin_waiting() { CONSENS_JOIN=only begin "$@"; } # NODE...: if it is empty, it waits as a node with a secret does
+bootstrap() { consens bootstrap --config c.cfg "$@"; }
+
 # ---- writes
 
 takes() { [[ $(code -XPUT "$(url "$1")/$2" -d "value-of-$2.") == 20[01] ]]; }
@@ -112,6 +115,13 @@ sees() { # NODE WORDS...: all in one message
 }
 exits() { await has_ended "$1" && end "$1" && sees "$@"; } # NODE WORDS...
 prints() { message=$("${@:2}" 2>&1); says "$1"; }          # WORDS COMMAND...
+waits_for() { # WORDS OPTION...: the command says so while it waits, and is then interrupted
+    "$consens" bootstrap --config c.cfg "${@:2}" >waiting.log 2>&1 &
+    until_true 40 grep -qF -- "$1" waiting.log
+    kill $! && wait $!
+    message=$(grep -F -m 1 -- "$1" waiting.log || cat waiting.log)
+    says "$1"
+}
 first_to_log() { until_true 40 grep -lF -- "$1" node-?.log | head -n 1 | tr -dc 0-9; } # WORDS: prints a node
 
 admits() { # WORDS KEY...: the message says so, and therefore these writes may be lost

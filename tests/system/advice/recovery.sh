@@ -22,17 +22,15 @@ recover_all() {
     says 'Choose the file with the highest accepted ballot'
     is 'the replica is the newest' 'newest: saved-3' "$(consens recover --newest saved-? | sed -n 1p)"
 }
-value_of() { sees "$1" 'restart all nodes with CONSENS_RECOVER' && value=$(grep -oP '(?<=CONSENS_RECOVER=)\S+' <<<"$message"); }
 
 case_by_a_backup() {
     lose_majority
     begin 0
-    sees 0 'see recovery.md'
+    sees 0 'recovery.md'
     begin 1
     exits 1 'If a majority of the disks are lost, run consens recover FILE on each node'
     lose 1
     begin 1 2 --join
-    sees 0 'Check that the volume is mounted on n1, n2. If the missing data is permanently lost' 'on n0 and on any other node with data'
     recover_all
     move_aside 0 1 2
     follow_reports 3
@@ -58,20 +56,37 @@ case_by_force() {
     has_all 0 1 2 3
 }
 
-case_by_the_setting() {
+meet_a_newer_log() {
     lose_majority
     begin 0 3
-    value_of 0
-    says 'Writes that only lost disks or stopped replicas have are lost'
-    end 0 3
-    list 3 0 1 2
-    CONSENS_RECOVER=$value begin 3 --join
-    sees 3 'waits for n0 to recover'
-    CONSENS_RECOVER=$value begin 0 1 2 --join
-    sees 0 'the log of n3 is newer' 'Name that node in the setting'
-    end 0 1 2 3
-    CONSENS_RECOVER=n3:${value#*:} begin 0 1 2 3 --join
+    sees 0 'To recover from this node, run consens bootstrap --from-node n0' \
+        'Writes that only lost disks or stopped replicas have are lost'
+    begin_waiting 1 2
+    sees 0 'Check that the volume is mounted on n1, n2. If the missing data is permanently lost' \
+        'run consens bootstrap --from-node NAME for a node that has data (n0)'
+    prints 'Check that its volume is mounted, or name another node' bootstrap --from-node n1
+    waits_for 'the log of n3 is newer' --from-node n0
+}
+
+case_by_the_command() {
+    meet_a_newer_log
+    says 'Recover from there instead'
+    prints 'Recovered the cluster from n3' bootstrap --from-node n3 --endpoints "$(url 0),$(url 3)"
+    sees 0 'may hold writes that the new one lacks; consens recover reads them. Delete them once'
+    prints 'written to' consens recover kept --data d/n0/before-recovery-1
+    rm -r d/n[03]/before-recovery-1
     has_all 0 1 2 3
+}
+
+has_no_order() { [[ $(field "$1" warnings) != *'is newer'* ]]; }
+
+case_a_newer_log_is_given_up() {
+    meet_a_newer_log
+    admits 'To give those writes up, stop that node, and name it in --give-up' later
+    await has_no_order 0
+    end 3
+    prints 'Recovered the cluster from n0' bootstrap --from-node n0 --give-up n3
+    has_all 0 1 2
 }
 
 case_a_silent_node_is_given_up_and_returns() {
@@ -80,23 +95,48 @@ case_a_silent_node_is_given_up_and_returns() {
     ack 1 later
     end 1
     lose 2
-    begin 0
-    value_of 0
-    end 0
-    CONSENS_RECOVER=$value begin 0 2 --join
-    sees 0 'waits for n1, which may have newer data' 'To give up the data of a node'
-    end 0
-    CONSENS_RECOVER=${value}n1 begin 0 --join
-    ready 0
-    CONSENS_RECOVER=${value}n1 begin 1
-    sees 1 'so that it keeps its data aside'
-    end 1
-    CONSENS_RECOVER=${value}n1 begin 1 --join
-    sees 1 'may hold writes that the new one lacks; consens recover reads them. Delete them once'
-    prints 'written to' consens recover kept --data d/n1/before-recovery-1
-    carry_over kept 0
-    rm -r d/n1/before-recovery-1
+    begin_waiting 0 2
+    waits_for 'waits for n1, which may have newer data' --from-node n0
+    says 'To give up the data of a node, name it in --give-up'
+    prints 'Writes that only the lost nodes had are lost' bootstrap --from-node n0 --give-up n1
+    begin 1
+    exits 1 'was recovered or restored' 'consens recover FILE saves them' 'move d/n1 aside'
+    save 1
+    move_aside 1
+    begin_waiting 1
+    carry_over saved-1 0
     has_all 0 1 2
+}
+
+case_the_cluster_has_a_quorum() {
+    cluster 0 1 2
+    end 2
+    ack 0 later
+    prints 'To repair this node, replace it' at 2 recover --force
+    move_aside 2
+    prints 'Start a lost node with an empty directory, and it joins' bootstrap --from-node n0
+    begin_waiting 2
+    has_all 0 1 2
+}
+
+ctl() { ETCDCTL_API=3 timeout 30 etcdctl --endpoints "$(url 5)" "$@"; }
+
+case_no_password_can_be_checked() {
+    cluster 0 1 2
+    end 0
+    begin 0 --etcd "127.0.0.1:${ports[5]}"
+    ready 0
+    { ctl user add root:secret && ctl role add root && ctl user grant-role root root; } >/dev/null
+    prints Enabled ctl auth enable
+    lose 1 2
+    sees 0 'run consens bootstrap --from-node n0'
+    prints 'Stop the node, and use consens recover --force' bootstrap --from-node n0 --give-up n1,n2
+    end 0
+    prints 'a new cluster of one' at 0 recover --force
+    begin 0 --etcd "127.0.0.1:${ports[5]}"
+    ready 0
+    prints Disabled ctl --user root:secret auth disable
+    has_all 0
 }
 
 case_only_the_earlier_files_are_left() {
@@ -118,12 +158,11 @@ case_only_the_earlier_files_are_left() {
 case_the_survivor_is_damaged() {
     cluster 0 1 2
     for key in before bad after next last; do ack 0 $key && await same_digests; done
-    value=n0:$(field 0 cluster_id):n1,n2
     end 0
     lose 1 2
     spoil 0 bad
-    CONSENS_RECOVER=$value begin 0 --join
-    sees 0 'run consens recover --force --partial'
+    begin 0
+    prints 'run consens recover --force --partial' bootstrap --from-node n0 --give-up n1,n2
     admits 'the later writes' bad after next last
     end 0
     prints 'a new cluster of one' at 0 recover --force --partial

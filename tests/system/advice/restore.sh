@@ -97,18 +97,28 @@ case_a_directory_is_lost_while_the_cluster_forms() {
     has_all 0 1 2
 }
 
-case_by_the_setting() {
+case_by_the_command() {
     cluster 0 1 2
     back_up 0
     lose 0 1 2
-    CONSENS_JOIN=only begin 0 1 2
-    sees 0 'If no member has data left, set server/restore'
-    end 0 1 2
-    CONSENS_JOIN=only CONSENS_RESTORE=$work/saved-0 begin 0 1 2
+    begin_waiting 0 1 2
+    sees 0 'check that its volume is mounted' 'Only if none has' 'consens bootstrap --from BACKUP to restore one'
+    prints 'Restored the backup' bootstrap --from saved-0
     ack 0 later
-    sees 0 'Remove the setting (CONSENS_RESTORE)'
+    prints 'keeps the writes since then' bootstrap --from saved-0
     end 0 1 2
-    CONSENS_JOIN=only begin 0 1 2
+    begin_waiting 0 1 2
+    has_all 0 1 2
+}
+
+case_a_cluster_is_given_up_for_its_backup() {
+    with_backup
+    prints 'has the data of a cluster, which a backup never replaces' bootstrap --from saved-0
+    has_all 0 1 2
+    admits 'To give the cluster up, stop all nodes, move their directories aside, and start them again' later
+    move_aside 0 1 2
+    begin_waiting 0 1 2
+    prints 'Restored the backup' bootstrap --from saved-0
     has_all 0 1 2
 }
 
@@ -117,26 +127,23 @@ beside_a_later_member() {
     add_replica 3 0
     stores_all 3
     lose 0 1 2
-    CONSENS_RESTORE=$work/saved-0 begin 0 1 2 --join
-    sees 0 'the later members n3' 'replace this setting by the server/recover' 'To restore the backup instead'
+    begin_waiting 0 1 2
+    waits_for 'hears a node that has the data of a cluster' --from saved-0
 }
 
 case_a_later_member_is_recovered() {
     beside_a_later_member
-    sees 3 'restart all nodes with CONSENS_RECOVER'
-    end 0 1 2 3
-    value=$(grep -oP '(?<=CONSENS_RECOVER=)\S+' <<<"$message")
-    CONSENS_RECOVER=$value begin 0 1 2 --join
-    sees 0 'is no founder and has not called' # with server/restore still set, they would restore now
-    CONSENS_RECOVER=$value begin 3
+    says 'recover it with consens bootstrap --from-node NAME'
+    prints 'Recovered the cluster from n3' bootstrap --from-node n3 --endpoints "$(url 3)"
     has_all 0 1 2 3
 }
 
 case_a_later_member_is_given_up() {
     beside_a_later_member
-    admits 'whose data may be newer than the backup' later
-    end 0 1 2 3
-    CONSENS_RESTORE=$work/saved-0 begin 0 1 2 --join
+    says 'To give it up instead, stop its nodes'
+    admits 'which may be newer than any backup' later
+    end 3
+    prints 'Restored the backup' bootstrap --from saved-0
     has_all 0 1 2
 }
 

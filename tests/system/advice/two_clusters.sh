@@ -4,15 +4,15 @@
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 
-split() { # n0 is recovered by mistake, while n1 and n2 serve
+split() { # n0 is recovered by mistake, while n1 and n2 are down
     cluster 0 1 2
-    sleep 2 # each member greets the others once a second, and then counts as serving
-    lost_id=$(field 0 cluster_id)
     end 0
+    ack 1 old
+    await_disks 1 2
+    end 1 2
     prints 'a new cluster of one' at 0 recover --force
     begin 0
     ack 0 new
-    ack 1 old
 }
 
 give_up() { # KEPT NODE...: the steps of "Two clusters" in recovery.md
@@ -32,69 +32,100 @@ give_up() { # KEPT NODE...: the steps of "Two clusters" in recovery.md
     has_all "$@"
 }
 
-case_the_recovery_is_given_up() {
+meet_the_successor() {
     split
-    sees 1 'two clusters serve: this one, and its recovery'
+    begin 1 2
+    exits 2 'was recovered or restored'
+    exits 1 'was recovered or restored' 'Each side may hold writes that the other lacks; consens recover FILE saves them'
+}
+
+case_the_recovery_was_a_mistake() {
+    meet_the_successor
+    says "stop the new cluster's nodes and move their directories aside" 'delete d/n1/replaced on each old node'
+    end 0
+    save 0
+    move_aside 0
+    rm d/n[12]/replaced
+    begin 1 2
+    begin 0 --join
+    carry_over saved-0 1
+    has_all 0 1 2
+}
+
+case_the_old_nodes_join_their_successor() {
+    meet_the_successor
+    says 'Otherwise move d/n1 aside' '--join'
+    save 1
+    move_aside 1 2
+    begin 1 2 --join
+    carry_over saved-1 0
+    has_all 0 1 2
+}
+
+serve_side_by_side() { # nodes of 0.10.0 recover beside a quorum, and do not stop if they have been serving
+    local earlier
+    earlier=$("$here/../released/build.sh" f8d4873) || exit 1
+    consens=$earlier cluster 0 1 2
+    sleep 2 # each member greets the others once a second, and then counts as serving
+    end 0
+    consens=$earlier prints 'a new cluster of one' at 0 recover --force
+    begin 0
+    ack 0 new
+    ack 1 old
+    sees 0 'two clusters serve: this one, and the cluster' 'that it has replaced'
+}
+
+case_the_recovery_is_given_up() {
+    serve_side_by_side
     give_up 1 0
 }
 
 case_the_old_cluster_is_given_up() {
-    split
-    sees 0 'that it was recovered from'
-    give_up 0 1 2
-}
-
-case_the_setting_meets_a_quorum() {
-    split
-    await test -e d/n2/served-beside
-    end 2
-    CONSENS_RECOVER=n0:$lost_id: begin 2 --join
-    sees 2 'although the old one has a quorum'
-    ready 1 2
+    serve_side_by_side
     give_up 0 1 2
 }
 
 recover_twice() { # n0 and n1, each while the other is down
     cluster 0 1 2
-    lost_id=$(field 0 cluster_id)
     end 0 1
     lose 2
-    CONSENS_RECOVER=n1:$lost_id:n0,n2 begin 1 --join
+    begin 1
+    prints 'Recovered the cluster from n1' bootstrap --from-node n1 --give-up n0,n2
     ack 1 old
     end 1
-    CONSENS_RECOVER=n0:$lost_id:n1,n2 begin 0 --join
+    begin 0
+    prints 'Recovered the cluster from n0' bootstrap --from-node n0 --give-up n1,n2
     ack 0 new
 }
 
-meet_the_grown_recovery() { # n0 gets three voters, and then dials the recovered n1
+case_two_recoveries_serve() { # both have gained members, and n0 then dials the recovered n1
+    recover_twice
+    end 0
+    begin 1
+    add_replica 3 1
+    end 1 3
+    begin 0
     begin 1 --data spare --join
     begin 2 --join
     await has_voters 0 3
     end 1
-    CONSENS_RECOVER=n1:$lost_id:n0,n2 begin 1 --join
-}
-
-case_two_recoveries_serve() { # both have gained members, so neither stops
-    recover_twice
-    end 0
-    CONSENS_RECOVER=n1:$lost_id:n0,n2 begin 1 --join
-    add_replica 3 1
-    end 1 3
-    CONSENS_RECOVER=n0:$lost_id:n1,n2 begin 0 --join
-    meet_the_grown_recovery
-    sees 0 'a second recovered cluster runs'
+    begin 1
+    ready 1
+    prints 'belong to two different clusters, so nothing was changed' bootstrap
+    sees 0 'another cluster' 'Otherwise one has replaced the other'
     give_up 0 1
 }
 
-case_the_smaller_recovery_stops() { # it may exit before the larger one hears it
+case_the_smaller_recovery_was_stopped() { # by 0.10.0, which has left this note
     recover_twice
-    meet_the_grown_recovery
+    touch d/n1/recovered-twice
+    begin 1
     exits 1 'this node serves no more' 'consens recover FILE saves them' 'with an empty directory'
     save 1
     move_aside 1
     begin 1 --join
     carry_over saved-1 0
-    has_all 0 1 2
+    has_all 0 1
 }
 
 case_empty_founders_are_called_by_a_replica() {
