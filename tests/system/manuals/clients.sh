@@ -7,7 +7,7 @@
 . "$here/lib_secure.sh"
 root=$(realpath "$here/../..")
 unset CURL_CA_BUNDLE CONSENS_FENCE
-secure_init 2 && start_all
+secure_cluster 2
 cd "$work" || exit 1
 ln -s "$consens" consens
 export PATH=$work:$PATH

@@ -74,7 +74,7 @@ install "$here/manuals/systemctl.py" /usr/local/bin/systemctl
 printf '%s\n' '#!/bin/sh' 'exec cat /run/unit/log' | install /dev/stdin /usr/local/bin/journalctl
 mkdir -p /etc/consens /etc/default /etc/systemd/system
 export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-unset TMPDIR http_proxy all_proxy ALL_PROXY
+unset CONSENS_SYSCONFDIR TMPDIR http_proxy all_proxy ALL_PROXY
 
 ip link set lo up
 ip link add switch up type bridge
@@ -105,7 +105,6 @@ serves() { # WHAT VALUE: of the key `order`, through all nodes
 }
 has_ended_with() { [ "$(tail -n 1 "m$1/run/unit/exits" 2>/dev/null)" = "$2" ]; }
 is_stopped() { flock -n "m$1/run/unit/lock" true; }
-is_by_hand() { is_stopped "$1" && is_ready "$1"; }
 press_ctrl_c() { # MACHINE: ends the process at its HTTP port. Jobs of a script ignore SIGINT.
     kill "$(on "$1" 'ss -Hltnp sport = :3000' | sed -E 's/.*pid=([0-9]+).*/\1/')"
 }
@@ -115,7 +114,8 @@ spread() { # FILE: from the backups of machine 1 to keys.snapshot on all
     for i in 1 2 3; do install -m 600 spread "m$i/var/backups/consens/keys.snapshot"; done
 }
 MOVE_ASIDE='\nmv /var/lib'
-START_NODE='\Achown consens /etc/consens/secret\necho'
+START='\Asystemctl start consens\n\z'
+START_NODE='\Achown consens /etc/consens/secret\necho CONSENS_NODE=n1'
 
 # ---- Run a cluster on one machine
 has_three_voters() { [ "$(curl -s -m 5 localhost:3000/-/members | grep -o '"voter"' | wc -l)" = 3 ]; }
@@ -178,12 +178,12 @@ at_desk "$(block '\Aconsens init')" >out
 is "the files are written and copied" 0 $?
 follow_on_all "the nodes start, although no name resolves yet" "$START_NODE"
 printf '10.78.0.%d kv%d.example.org\n' 1 1 2 2 3 3 >>/etc/hosts
+follow 2 '\Aconsens bootstrap\n'
+is "the cluster is founded" 0 $?
 for i in 1 2 3; do
-    is "the cluster forms, and n$i is silently ready" 0 "$(on $i "consens ready --wait 5m --node n$i" 2>&1; echo $?)"
+    is "n$i is silently ready" 0 "$(on $i "consens ready --node n$i" 2>&1; echo $?)"
 done
-follow_on_all "it is protected" "'join ='"
-follow 1 "'join ='"
-is "that step can be repeated" 0 $?
+like "that step can be repeated" 'exists already' "$(on 1 "$(block '\Aconsens bootstrap\n')" 2>&1)"
 follow_on_all "backups are scheduled" 'enable --now consens-backup'
 is "a key is written with a token" created "$(on 1 "$(block 'token add web')"$'\n''echo "$TOKEN" >token' 2>&1)"
 is "and again, through the others, while n1 is stopped" updated "$(on 1 "$(block "greeting 'hello again'")" 2>&1)"
@@ -206,7 +206,6 @@ for i in 1 2 3; do
 done
 like "a terminal gets the manual's sentence" "$(grep -oP 'All 3 nodes[^\x60]+' "$docs/deploy.md" || echo missing)" \
     "$(on_terminal 1 'consens status')"
-is "no node has warned of the single node's data" '' "$(grep -l founded_beside_data node-[123].log)"
 put_until 1 order paid >out
 serves "all nodes serve" paid
 
@@ -314,7 +313,7 @@ wait $saving
 is "--local saves the state of the last node" "0 $revision" "$? $(revision_in $backups/local.snapshot)"
 
 # ---- All disks are lost; Restore
-waits_for_data() { [[ $(body_of "$1" /-/status) == *'server/join is only'* ]]; }
+waits_for_data() { [[ $(body_of "$1" /-/status) == *'waits for a cluster'* ]]; }
 on 1 'systemctl stop consens'
 rm -r m?/var/lib/consens/*
 follow_on_all "all nodes start without their disks" "$START_NODE"
@@ -326,26 +325,25 @@ is "no empty cluster takes a write" 503 "$(code -XPUT "$(url 1)/order?timeout=1s
 follow_on_all "the old cluster is moved aside" "$MOVE_ASIDE"
 on 2 "$(block 'snapshot restore' | sed '/^chown/d; s/n1/n2/')" &>>node-2.log
 is "a restore without its file fails, and starts no empty node" "65 stopped" "$? $(is_stopped 2 && echo stopped)"
-spread keys.snapshot
-follow_on_all "the backup is restored" 'snapshot restore'
+follow_on_all "the empty nodes start" "$START"
+follow 2 'bootstrap --from /'
+is "bootstrap without its file fails, and founds no empty cluster" '2 waits' "$? $(until_true 20 waits_for_data 2 && echo waits)"
+follow 1 'bootstrap --from /'
+is "the backup is restored" 0 $?
 serves "the units serve the backup" paid
+greet() { on 1 'curl -s -o /dev/null -w "%{http_code}" --cacert ca.pem --oauth2-bearer "$(cat token)" https://localhost:3000/web/greeting'; }
+is "a token is suspended" 401 "$(greet)"
+follow 1 'token confirm --all'
+is "until it is confirmed" '0 200' "$? $(greet)"
 rm -rf m?/var/lib/consens/*.old-*
 
-# ---- Replace a member without join = only
+# ---- Replace a member
 put_until 1 order replaced >out
 follow 3 "$MOVE_ASIDE"
-sed -i /join/d m3/etc/consens/consens.cfg
 follow 3 "$START_NODE"
-until_true 60 is_stopped 3
-is "an empty node without --join ends, and is not started again" 65 "$(tail -n 1 m3/run/unit/exits)"
-follow 3 ' --join\n' &
-by_hand=$!
-until_true 60 is_by_hand 3
-cp m1/etc/consens/consens.cfg m3/etc/consens
-press_ctrl_c 3
-wait $by_hand
-is "with --join it is filled" 0 $?
-serves "and its unit goes on" replaced
+serves "an empty node is filled" replaced
+until_true 60 is_healthy 3
+is "and all nodes are healthy" 0 $?
 rm -rf m?/var/lib/consens/*.old-*
 
 # ---- Adopt copied data directories
@@ -393,7 +391,24 @@ on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/back
 on 1 'consens snapshot save small/backup' 2>out
 is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1 'cd small; cat $(ls -A)')"
 
-# ---- Serve again from one node; Replace a member
+# ---- Recover from the loss of a majority
+is_leaderless() { [[ $(body_of "$1" /-/status) == *'"recovery":'* ]]; }
+for i in 2 3; do follow $i "$MOVE_ASIDE" && follow $i "$START"; done
+until_true 60 is_leaderless 1
+on 2 "$(block 'from-node n1\n')" &>>node-2.log
+is "the survivor is named on another machine" 0 $?
+serves "the units serve the survivor's data" recovered
+rm -r m?/var/lib/consens/*.old-* m1/var/lib/consens/n1/before-recovery-1
+for i in 2 3; do follow $i "$MOVE_ASIDE"; done
+until_true 60 is_leaderless 1
+follow 1 ' --give-up '
+is "silent voters are given up" "0 recovered" "$? $(get_until 1 order)"
+for i in 2 3; do follow $i "$START"; done
+serves "and join later" recovered
+until_true 60 has_voters 1 3
+rm -r m?/var/lib/consens/*.old-*
+
+# ---- Recover from a stopped node
 for i in 2 3; do follow $i "$MOVE_ASIDE"; done
 is "a directory that was moved aside keeps no unused space" '' "$(find m2/var/lib/consens -name 'ready-*' -o -name 'prepare-*')"
 like "but all its data" ' [1-9][0-9]* keys' "$(on 2 'env -u CONSENS_CONFIG consens recover aside.snapshot --data /var/lib/consens/n2.old-*' 2>&1)"
@@ -410,7 +425,7 @@ is "a member is removed" 0 $?
 until_true 60 is_stopped 3
 is "its node ends, and is not started again" 0 "$(tail -n 1 m3/run/unit/exits)"
 rm -r m3/var/lib/consens/n3
-on 3 "$(block JOIN=true | sed s/n4/n3/)" >>node-3.log 2>&1
+on 3 "$(block CONSENS_NODE=n4 | sed s/n4/n3/)" >>node-3.log 2>&1
 is "a node is added" 0 $?
 serves "and serves" recovered
 
@@ -444,7 +459,7 @@ is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|r
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
     grep -vxE 'systemctl start consens-backup|consens (ca|history|help top|brake CALLER off|token (ls|root))' |
-    grep -vx 'consens ready --wait 5m --node n1' |
+    grep -vxE 'consens (bootstrap( --from BACKUP| --from-node NAME)?|token rm)' |
     grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
     grep -vxE 'consens (sync|env|etcd|watch)' | # the folders deliver, start and watches run these
     grep -vxE 'consens dev( 3)?' | # commands/dev_refusals.sh runs it
