@@ -4,6 +4,7 @@ Each worker process has a network of its own, so the addresses in a copied direc
 """
 import base64
 import ctypes
+import itertools
 import json
 import pathlib
 import re
@@ -77,6 +78,7 @@ class Bench(Nodes):
     def __init__(self, program, source=None):
         super().__init__(copy(source) if source else new_directory())
         self.program = program
+        self.numbers = itertools.count()
         self.log = self.directory.with_suffix('.log')
 
     def __exit__(self, kind, error, trace):
@@ -90,9 +92,10 @@ class Bench(Nodes):
         return self.log
 
     def start(self, *arguments, **variables):
-        return self.spawn(len(self.processes), [self.program, *arguments], **{
+        return self.spawn(next(self.numbers), [self.program, *arguments], **{
             'LD_PRELOAD': f'{WORK}/copies.so {WORK}/failing_call.so', 'ORIGINALS': f'{WORK}/originals',
-            'CONSENS_LOG_SEGMENT': '40M', 'CONSENS_HTTP_THREADS': '8', **variables})
+            'CONSENS_LOG_SEGMENT': '40M', 'CONSENS_HTTP_THREADS': '8',
+            'XDG_STATE_HOME': str(self.directory.with_suffix('.state')), **variables})
 
     def run(self, *arguments):
         return self.start(*arguments).wait(PATIENCE_S)

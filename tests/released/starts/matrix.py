@@ -8,29 +8,30 @@ import signal
 import sys
 
 from bench import ETCD, KEYS, NODE, PEER_URL, Bench, ask, ask_etcd, enter_network, names, until
-from procedures import BACKUP, OLD_KEYS, PROCEDURES, interrupt, is_ready, start_peer
+from procedures import BACKUP, OLD_KEYS, PROCEDURES, WAITS, give_order, interrupt, is_ready, start_peer
 from stored import load
 
 SETTINGS = {
     'start': {},
     'join': {'CONSENS_JOIN': PEER_URL},
     'rejoin': {'CONSENS_REJOIN': '1'},
-    'restore': {'CONSENS_RESTORE': BACKUP},
-    'recover': {'CONSENS_RECOVER': 'n0:{}'},
 }
+ORDERED = {'restore': 'from-backup', 'recover': 'from-node'}
 OFFLINE = {'force': ['recover', '--force'], 'snapshot-restore': ['snapshot', 'restore', BACKUP]}
-COMMANDS = [*SETTINGS, 'adopt', 'other-start', 'read', *OFFLINE, 'again']
+COMMANDS = [*SETTINGS, *ORDERED, 'adopt', 'other-start', 'read', *OFFLINE, 'again']
 # A procedure, a name that selects its first such directory, and the commands that run on that.
 SAMPLE = [
     ('force', 'recovering/superblock|rejoin-old/superblock', ['start', 'read', 'again']),
     ('set-aside', 'setting-aside|rejoin-admitted', ['force', 'again']),
     ('rejoin', 'rejoin-moving', ['start', 'again']),
+    ('from-node', 'recovering/superblock|rejoin-old/superblock', ['again']),
+    ('from-backup', 'restored-from', ['again']),
     ('import', 'consens/superblock', ['start', 'snapshot-restore']),
     ('snapshot-restore', 'n0/superblock', ['start', 'other-start', 'again']),
     ('snapshot-restore', 'n0', ['adopt', 'recover']),
 ]
 CHOSEN = os.environ.get('PARTS', '').split()
-FOUNDS_NONE = 'event=join_waits|founds none|no cluster forms'
+FOUNDS_NONE = 'event=join_waits|founds none|no cluster forms|and waits for a cluster'
 MARKS = r'\b(recovering|setting-aside|restoring|taking-over|rejoining|rejoin-[a-z]+|before-[a-z]+)\b'
 
 
@@ -38,14 +39,13 @@ def options_of(state):
     return ['--data-dir', 'd'] if state.arguments[0] == 'etcd' else NODE
 
 
-def needs_others(bench, variables):
+def needs_others(bench):
     """True if the node has started, and will not serve alone. No clock decides this."""
     if re.search(FOUNDS_NONE, bench.log.read_text()) or 'No member responds' in ask('/-/ready')[1]:
         return True
     code, text = ask('/-/status')
     status = json.loads(text) if code == 200 else {}
-    recovers = variables.get('CONSENS_RECOVER') == f'n0:{status.get("cluster_id")}' and status['membership'] == 'voter'
-    return len(status.get('members', [])) > 1 and not recovers
+    return len(status.get('members', [])) > 1
 
 
 def count_keys(arguments):
@@ -55,15 +55,18 @@ def count_keys(arguments):
     return None
 
 
-def serve(bench, arguments, variables, is_alone=True):
+def serve(bench, arguments, variables, procedure=None, is_alone=True):
     def outcome():
         if node.poll() is not None:
             return f'exit {node.returncode}'
+        if order and order.poll() is None:
+            return None
         if is_ready(arguments):
             return count_keys(arguments)
-        return is_alone and needs_others(bench, variables) and 'waits'
+        return is_alone and needs_others(bench) and 'waits'
 
     node = bench.start(*arguments, **variables)
+    order = give_order(bench, procedure)
     result = until(outcome)
     # A node that waits for a URL writes nothing, so it needs no clean stop.
     bench.end_all(signal.SIGKILL if 'event=join_waits' in bench.log.read_text() else signal.SIGTERM)
@@ -87,9 +90,11 @@ def act(bench, state, command):
     if command == 'again':
         if state.has_peer:
             start_peer(bench, **state.variables)
-        return serve(bench, state.arguments, state.variables, is_alone=False)
+        return serve(bench, state.arguments, state.variables, state.procedure, is_alone=False)
     if command in SETTINGS:
-        return serve(bench, own, {name: value.format(state.cluster) for name, value in SETTINGS[command].items()})
+        return serve(bench, own, SETTINGS[command])
+    if command in ORDERED:
+        return serve(bench, own, WAITS, ORDERED[command])
     return serve(bench, [*own, '--adopt'] if command == 'adopt' else other, {})
 
 
@@ -114,6 +119,7 @@ def compare(this, state, command):
     """Returns the difference from what 0.6.0 did, or None."""
     old, old_names = state.outcomes[command][0], set(state.outcomes[command][1])
     new, new_names = record(this, state, command)
+    new_names = {name for name in new_names if os.path.basename(name) != 'source'}  # each restore and recovery now notes it
     changes = [f' {sign}{name}' for sign, some in (('-', old_names - new_names), ('+', new_names - old_names))
                for name in sorted(some) if os.path.dirname(name) not in some]
     if old == new and not changes:
@@ -137,8 +143,8 @@ def check_own(this, state):
     joining = r'(unread 73|reads \d)'  # the cluster has the keys, and the node a part of its log
     expected = {
         'force': f'{old}(, kept {old})?; done, serves {state.keys}',
-        'server/recover': f'{old}(, kept {old})?; serves {state.keys}',
-        'set-aside': f'({old}|{joining}, kept {old}); serves {state.keys}',
+        'from-node': f'{old}(, kept {old})?; serves {state.keys}',
+        'set-aside': f'{old}; exit 65, {old}|({old}|{joining}, kept {old}); serves {state.keys}',  # it may meet its successor first
         'rejoin': f'{joining}; serves {state.keys}',
         'snapshot-restore': f'unread (65|73); (done,|exit 73, unread 73;) serves {state.keys}',
     }.get(state.procedure, f'(unread 73|reads 0|{new}); serves {state.keys}')

@@ -1,10 +1,10 @@
 """The procedures that change a data directory, and the directories that they leave when killed."""
 import concurrent.futures
 import dataclasses
-import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import time
 
@@ -14,13 +14,20 @@ from bench import (ETCD, KEYS, NODE, PEER, PEER_PORT, PEER_URL, PORT, URL, WORK,
 BACKUP = str(WORK / 'backup')
 NOTES = ('restoring', 'restored-from', 'taking-over')
 OLD_KEYS, PEER_KEYS, BACKUP_KEYS, ETCD_KEYS = 1, 2, 3, 4
+THIRD = ['--node', 'n2', '--http', '127.0.0.1:7103', '--data', 'third']
+# The options of `consens bootstrap`, by procedure.
+ORDERS = {
+    'from-node': ['--from-node', 'n0', '--give-up', 'n1', '--endpoints', URL],
+    'set-aside': ['--from-node', 'n1', '--give-up', 'n2', '--endpoints', f'{URL},{PEER_URL}'],
+    'from-backup': ['--from', BACKUP, '--endpoints', URL],
+}
+WAITS = {'CONSENS_JOIN': 'only'}  # an empty node then founds nothing by itself
 
 
 @dataclasses.dataclass
 class State:
     arguments: list  # of the procedure
     keys: int  # once it has finished
-    cluster: str = '1' * 32  # the id of the old files' cluster
     variables: dict = dataclasses.field(default_factory=dict)
     has_peer: bool = False
     procedure: str = ''
@@ -45,41 +52,54 @@ def start_peer(bench, **variables):
     return bench.start('server', *PEER, **variables)
 
 
+def give_order(bench, procedure):
+    return bench.start('bootstrap', *ORDERS[procedure]) if procedure in ORDERS else None
+
+
+def await_voters(count):
+    until(lambda: len(re.findall(r'"membership": ?"voter"', ask('/-/members', port=PEER_PORT)[1])) == count)
+
+
 def form_pair(bench):
     bench.start('server', *NODE)
     put(OLD_KEYS)
     start_peer(bench, CONSENS_JOIN=URL)
     put(OLD_KEYS, PEER_PORT)
     until(lambda: bench.run('member', 'promote', 'n1', '--endpoints', URL) == 0)
-    until(lambda: len(re.findall(r'"membership": ?"voter"', ask('/-/members', port=PEER_PORT)[1])) == 2)
+    await_voters(2)
     put(OLD_KEYS, PEER_PORT)
-    return json.loads(ask('/-/status')[1])['cluster_id']
 
 
 def recover_by_force(bench):
-    return State(['recover', '--force', *NODE], OLD_KEYS, form_pair(bench))
+    form_pair(bench)
+    return State(['recover', '--force', *NODE], OLD_KEYS)
 
 
-def recover_by_setting(bench):
-    cluster = form_pair(bench)
-    return State(['server', *NODE], OLD_KEYS, cluster, {'CONSENS_RECOVER': f'n0:{cluster}'})
+def recover_by_order(bench):
+    form_pair(bench)
+    return State(['server', *NODE], OLD_KEYS, WAITS)
 
 
 def set_aside(bench):
-    cluster = form_pair(bench)
-    bench.end_all()
-    assert bench.run('recover', '--force', *PEER) == 0
-    start_peer(bench)
+    """The replica n0 follows the survivor n1, which has lost the other voter."""
+    form_pair(bench)
+    bench.start('server', *THIRD, CONSENS_JOIN=URL)
+    await_voters(3)
+    until(lambda: bench.run('member', 'demote', 'n0', '--endpoints', PEER_URL) == 0)
+    await_voters(2)
+    bench.end([0], signal.SIGTERM)
     put(PEER_KEYS, PEER_PORT)
-    return State(['server', *NODE, f'--join={PEER_URL}'], PEER_KEYS, cluster, {'CONSENS_RECOVER': f'n1:{cluster}'}, True)
+    bench.end_all(signal.SIGTERM)
+    shutil.rmtree(bench.directory / 'third')
+    return State(['server', *NODE, f'--join={PEER_URL}'], PEER_KEYS, has_peer=True)
 
 
 def rejoin(bench):
-    cluster = form_pair(bench)
+    form_pair(bench)
     assert bench.run('member', 'keep', 'n1', '--remove', '--wait', '50s', '--endpoints', PEER_URL) == 0
     until(lambda: bench.processes[0].poll() == 0)
     put(PEER_KEYS, PEER_PORT)
-    return State(['server', *NODE, f'--join={PEER_URL}'], PEER_KEYS, cluster, {'CONSENS_REJOIN': '1'}, True)
+    return State(['server', *NODE, f'--join={PEER_URL}'], PEER_KEYS, {'CONSENS_REJOIN': '1'}, True)
 
 
 def import_from_etcd(bench):
@@ -94,10 +114,10 @@ def import_from_etcd(bench):
 
 PROCEDURES = {
     'force': recover_by_force,
-    'server/recover': recover_by_setting,
+    'from-node': recover_by_order,
     'set-aside': set_aside,
     'rejoin': rejoin,
-    'server/restore': lambda _: State(['server', *NODE], BACKUP_KEYS, variables={'CONSENS_RESTORE': BACKUP}),
+    'from-backup': lambda _: State(['server', *NODE], BACKUP_KEYS, WAITS),
     'import': import_from_etcd,
     'snapshot-restore': lambda _: State(['snapshot', 'restore', BACKUP, *NODE], BACKUP_KEYS),
 }
@@ -122,6 +142,7 @@ def interrupt(program, procedure, wanted=None):
         bench.end_all()
         peer = start_peer(bench, **state.variables) if state.has_peer else None
         node = bench.start(*state.arguments, STOP_AT_EACH='1', **state.variables)
+        give_order(bench, procedure)
         end = threads.submit(until, lambda: node.returncode is not None or is_ready(state.arguments))
         while not end.done() and node.returncode is None:
             pid, status = os.waitpid(node.pid, os.WUNTRACED | os.WNOHANG)

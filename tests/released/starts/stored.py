@@ -4,7 +4,10 @@ import json
 import subprocess
 
 from bench import WORK
-from procedures import State
+from procedures import WAITS, State
+
+# 0.6.0 had settings for the procedures that are now orders of `consens bootstrap`.
+SUCCESSORS = {'server/recover': ('from-node', WAITS), 'server/restore': ('from-backup', WAITS), 'set-aside': ('set-aside', {})}
 
 
 def link_of(path):
@@ -31,4 +34,7 @@ def load(archive):
     for entry in entries:
         for name, identity in entry.pop('identities').items():
             link_of(WORK / name).symlink_to(identity)
+        entry.pop('cluster', None)
+        if entry['procedure'] in SUCCESSORS:
+            entry['procedure'], entry['variables'] = SUCCESSORS[entry['procedure']]
     return [State(**entry | {'directory': WORK / entry['directory']}) for entry in entries]
