@@ -63,7 +63,10 @@ write_all() { # prefix, first lease
     must etcd root kv/compaction "{\"revision\": $(($(field 0 revision) - 3))}"
 }
 
-must begin
+must with_etcd
+start 0
+must bootstrap_cluster --config consens.cfg
+must until_true 30 is_announced
 write_all before 100
 must etcd root auth/user/add '{"name": "root", "password": "root-password"}'
 must etcd root auth/user/grant '{"user": "root", "role": "root"}'

@@ -23,6 +23,7 @@ for i in 0 1; do
         scheme=http credential=()
     fi
     spawn_node "$i" "$consens" server --config consens.cfg --node n1 --etcd "$(etcd_address $i)"
+    [ $i = 0 ] || bootstrap_cluster --config "$i/consens.cfg"
     "$consens" put k v --config consens.cfg --timeout 30s >/dev/null
     for variable in USER=backup PASSWORD=x HTTP=http://store.invalid:3000/ NODES='a b c' NODES=3 CLIENT=/usr/bin/consens \
         PEER=other INSECURE=maybe MAX_LEVEL=debug LOG_LEVEL=9; do

@@ -20,6 +20,7 @@ read_back() { insist --oauth2-bearer "$root_token" "$(url "$1")/$2"; }
 
 secure_init 3
 consens=$old start_all
+[ -n "${OLD:-}" ] || bootstrap_cluster --config consens.cfg
 until_true 30 all_ready
 is 'three old nodes take a write' created "$(write 0 before)"
 
