@@ -42,7 +42,7 @@ start_kubernetes() {
     helpers+=($!)
     mkdir images
     assemble "images/$("$consens" version | awk '{ print $2; exit }')"
-    assemble images/next
+    cp -a images/* images/next
     echo 3 >dns-delay
     : >exits
     TOKEN=$token "$containers/kubelet.py" "$work" "${kube_ports[CACHED]}" >node-kubelet.log 2>&1 &
@@ -296,7 +296,7 @@ part_rescue() {
 
 part_released() {
     start_kubernetes
-    assemble_earlier images/0.10.0
+    assemble_earlier images/next images/0.10.0
     helm install consens earlier/config/chart -f values.yaml --wait >/dev/null
     echo 'joinOnly: true' >>values.yaml
     helm upgrade consens earlier/config/chart -f values.yaml --wait >/dev/null

@@ -100,7 +100,7 @@ is 'with its data' newest "$(inside n3 get app/greeting)"
 order down >/dev/null
 
 rm -r volumes
-assemble_earlier earlier-image
+assemble_earlier image earlier-image
 order use earlier-image earlier/config/compose.yaml >/dev/null
 is '0.10.0 starts' 'healthy created' "$(order up) $(inside n1 put mykey earlier)"
 order down >/dev/null
