@@ -57,10 +57,19 @@ static bool lives_elsewhere(const struct replica *replica, uint32_t member)
            !paxos_move_of(replica->core, member).is_silent;
 }
 
-/*
- * True if a successor may have replied at an address that is only being tried for a silent member
- * (Z9). That can be a recovery drill on a copy, which must not stop this cluster (Z16).
- */
+/* True while an address is tried that only a caller has stated (Z6, Z9), and shortly afterwards. */
+static bool tries_address(const struct replica *replica, uint32_t member)
+{
+    const struct address_book *address_book = &replica->members.address_book;
+    const struct contact *contact = &replica->members.contacts[member];
+    if (contact->route.is_applicant) {
+        return strcmp(contact->address, address_book->dialed[member]) != 0;
+    }
+    return members_is_on_trial(replica, member) ||
+           replica->now_ms < contact->trial.until_ms;
+}
+
+/* A successor there can be a recovery drill on a copy, which must not stop this cluster (Z16). */
 static bool is_drill(const struct replica *replica, const struct paxos_message *message)
 {
     const struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
@@ -70,12 +79,11 @@ static bool is_drill(const struct replica *replica, const struct paxos_message *
     }
     bool is_tried = false;
     for (uint32_t member = 0; member < NO_MEMBER; member++) {
-        const struct contact *contact = &replica->members.contacts[member];
+        uint64_t name = replica->members.contacts[member].route.name;
         bool is_sender = message->type == PAXOS_CONFIG
-                             ? message->config_message.name == contact->route.name
+                             ? message->config_message.name == name
                              : message->from == member;
-        is_tried |= is_sender && (members_is_on_trial(replica, member) ||
-                                  replica->now_ms < contact->trial.until_ms);
+        is_tried |= is_sender && tries_address(replica, member);
     }
     return is_tried;
 }
