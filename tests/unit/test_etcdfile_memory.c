@@ -69,7 +69,7 @@ static bool restore(uint64_t keys)
                                        .limit_value_bytes = LIMIT_VALUE_BYTES,
                                        .data_directory = "data"};
     const struct backup_source source = {.path = "etcd.db", .settings = &settings};
-    const struct restore_order order = {.word = ""};
+    const struct restore_order order = {.word = "", .has_jump = true};
     struct backup backup;
     struct restored restored;
     struct error error;

@@ -511,6 +511,9 @@ static void a_restore_keeps_the_users_and_skips_the_later_ids(void **state)
     uint64_t later = add("eve");
     assert_true(load(view_of_buffer(&backup)));
     restore_prepare(kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
+    const uint64_t wall_us = UINT64_C(1800000000) * 1000 * 1000;
+    origin_enter_cluster(kv, origin_draw_cluster_id(head.cluster_id, kv_revision(kv),
+                                                    wall_us, (struct paxos_id){1, 2}));
     assert_int_equal(apply(bob, putting("b")), CS_CREATED);
     assert_true(add("joe") > later);
     buffer_fini(&backup);

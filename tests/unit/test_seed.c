@@ -27,7 +27,7 @@
     "        n3\n"                                                                       \
     "            http = 127.0.0.1:3923\n"
 
-#define GAP (uint64_t)1000000000000 // no revision of the old cluster comes again
+#define NOW_US ((uint64_t)1800000000 * 1000 * 1000)
 
 static struct error error;
 static struct restored seed;
@@ -41,7 +41,7 @@ restore(const char *config, const char *node, const char *data, const char *word
     error = (struct error){0};
     assert_int_equal(settings_load(&source, &settings, error.text, sizeof error.text), 0);
     const struct backup_source file = {.path = BACKUP_NAME, .settings = &settings};
-    const struct restore_order order = {.word = word};
+    const struct restore_order order = {.word = word, .wall_us = NOW_US};
     struct backup backup;
     int code = backup_read(&file, &backup, &error);
     if (code == 0) {
@@ -99,7 +99,7 @@ static void a_restored_directory_has_an_origin_and_no_config(void **state)
     const struct paxos_config none = {0};
     backup_file_write(100);
     assert_int_equal(restore(THREE, "n2", "a", ""), 0);
-    assert_int_equal(seed.revision, 101 + GAP);
+    assert_int_equal(seed.revision, 101); // the jump follows when the cluster forms
     assert_int_equal(seed.keys, 100);
     struct opened opened = open_directory("a/n2");
     const struct wal_recovery *recovery = &opened.recovery;
@@ -183,7 +183,7 @@ static void the_state_is_that_of_the_backup_without_its_sessions(void **state)
     struct kv_item item;
     assert_int_equal(kv_get(kv, view_of_text("k0"), &item), CS_OK);
     assert_int_equal(item.modified_revision, 101);
-    assert_int_equal(kv_revision(kv), 101 + GAP);
+    assert_int_equal(kv_revision(kv), 101);
     assert_int_equal(kv_session_count(kv), 0);
     kv_destroy(&kv);
     close_directory(&opened);

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 enum { NOBODY = 1, PLAIN = 2, READER = 4, WRITER = 8, MONITOR = 16, ADMIN = 32 };
-enum { USERS = PLAIN | READER | WRITER | MONITOR | ADMIN, NODES = 64 };
+enum { USERS = PLAIN | READER | WRITER | MONITOR | ADMIN, NODES = 64, ROOT = 128 };
 
 /*
  * Written down independently of protocol/api/ops.h: a new operation fails here until it has a line.
@@ -43,6 +43,7 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_AUTH_READ] = ADMIN,
     [OP_CALLERS] = ADMIN,
     [OP_BRAKE] = ADMIN,
+    [OP_BOOTSTRAP] = ROOT,
     [OP_PERMIT] = USERS,
     [OP_LOGIN] = NOBODY | USERS,
     [OP_ANNOUNCE] = NODES,
@@ -79,7 +80,8 @@ static void try_all_callers(uint32_t number)
                                         "writer", "monitor", "ops"};
     assert_int_not_equal(ADMITTED[number], 0);
     for (uint32_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
-        enum cs_status refusal = i == 0 ? CS_UNAUTHORIZED : CS_FORBIDDEN;
+        enum cs_status refusal =
+            i == 0 && ADMITTED[number] != ROOT ? CS_UNAUTHORIZED : CS_FORBIDDEN;
         bool is_admitted = (ADMITTED[number] >> i & 1) != 0;
         if (find_refusal(NAMES[i], number) != (is_admitted ? CS_OK : refusal)) {
             fail_msg("%s of caller %u", op_row_of(number)->word, i);
@@ -99,6 +101,14 @@ static void every_operation_admits_exactly_its_callers(void **state)
             try_all_callers(number);
         }
     }
+}
+
+static void only_the_secret_gives_an_order(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    secure_expect(secure_request("ops", OP_BOOTSTRAP, "{}"), CS_FORBIDDEN, "secret");
+    secure_expect(secure_request("root", OP_BOOTSTRAP, "{}"), CS_OK, "may order");
 }
 
 static void forbid(struct request request, const char *text)
@@ -412,6 +422,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SECURE_TEST(every_operation_admits_exactly_its_callers),
+        SECURE_TEST(only_the_secret_gives_an_order),
         SECURE_TEST(a_refusal_names_the_user_the_right_and_the_key),
         SECURE_TEST(a_refusal_is_the_same_whether_or_not_the_key_exists),
         SECURE_TEST(every_condition_of_every_branch_needs_the_right_to_read),

@@ -320,6 +320,16 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
     return settings;
 }
 
+/* The report only says whether the caller may give an order. */
+static enum cs_status
+take_order(void *context, const struct bootstrap_call *call, struct cs_buffer *out)
+{
+    (void)context;
+    const char *text = call->may_order ? "may order" : "may ask";
+    buffer_append(out, text, strlen(text));
+    return CS_OK;
+}
+
 static void make_service(struct nodes_node *node)
 {
     static const char *const URLS[NODES_MAX] = {"http://n1", "http://n2", "http://n3",
@@ -337,7 +347,8 @@ static void make_service(struct nodes_node *node)
     };
     const struct service_callbacks callbacks = {.context = node,
                                                 .respond = answer,
-                                                .send_event = tell};
+                                                .send_event = tell,
+                                                .bootstrap = take_order};
     node->service = service_new(node->replica, &settings, &callbacks);
 }
 
