@@ -8,7 +8,7 @@
 
 #include "protocol/wire/bootstrap.h"
 
-#define ENDS(field) CHECK(memchr(field, '\0', sizeof field) != NULL)
+#define ENDS(field) CHECK(memchr(field, '\0', sizeof(field)) != NULL)
 
 /* Frees both. */
 static void assert_same(struct cs_buffer *left, struct cs_buffer *right)

@@ -225,7 +225,7 @@ void site_judge_run(struct site_server *server, const struct paxos_config *confi
     server->served_us = 0;
     // A restart within the process may take long, so an order that lasts begins again.
     uint64_t now_us = server->machine->machines->world->now_us;
-    if (now_us < server->process.ordered_until_us + 2 * MACHINES_TURN_MS * MS) {
+    if (now_us < server->process.ordered_until_us + 2 * MS * MACHINES_TURN_MS) {
         server->process.ordered_until_us = now_us + BOOTSTRAP_ORDER_MS * MS;
     }
     server->has_config = config->member_count > 0;

@@ -89,7 +89,7 @@ static void the_next_revision_rises_with_the_clock_from_any_state(void **state)
         uint64_t last = STATES[i];
         for (uint64_t us = NOW_US; us < NOW_US + 30 * DAY_US; us += DAY_US) {
             uint64_t next = origin_next_revision(STATES[i], us);
-            assert_true(next >= last + 50 * 1000 * 1000); // the writes of a day
+            assert_true(next >= last + BILLION / 20); // the writes of a day
             last = next;
         }
     }
