@@ -57,7 +57,8 @@ struct machine {
     struct paxos_id incarnation;        // of its last start
     uint32_t routes[PAXOS_MEMBERS_MAX]; // addresses, by seat; 0: none
     uint32_t cut;                       // mask: machines that its frames do not reach
-    const struct machine_frame *frame;  // that it is handling
+    bool needs_dialer; // its reply is lost once the receiver has closed the connection
+    const struct machine_frame *frame; // that it is handling
     uint64_t paused_until_us;
     enum machine_defect defect;
     uint32_t commits_left;

@@ -52,19 +52,6 @@ static uint64_t draw_pause_us(struct site *site)
                              : random_skewed(&site->random, 300 * MS, 8 * SECOND);
 }
 
-/* The servers that cannot hear the copy of a drill. Its replies need the dialer's connection. */
-static uint32_t find_deaf(const struct site *site, bool is_recovered)
-{
-    uint32_t deaf = 0;
-    for (uint32_t i = 0; i < SITE_NAMES; i++) {
-        bool hears = is_recovered
-                         ? site_dials(&site->servers[i], &site->servers[SITE_DRILL])
-                         : site->is_drill_heard;
-        deaf |= (uint32_t)!hears << i;
-    }
-    return deaf;
-}
-
 /* Neither peers nor clients reach the copy of a drill until it is recovered. */
 static void tick(struct site *site)
 {
@@ -73,7 +60,8 @@ static void tick(struct site *site)
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         struct machine *machine = &site->machines.at[i];
         machine->cut = mask_has(site->side, i) ? ~site->side : site->side;
-        machine->cut |= i == SITE_DRILL ? find_deaf(site, hidden == 0) : hidden;
+        machine->cut |=
+            mask_has(hidden, i) && !site->is_drill_heard ? UINT32_MAX : hidden;
         if (site->world->now_us / (TICK_MS * MS) % WRITE_TICKS == i &&
             !mask_has(hidden, i) && machine->replica != NULL &&
             machine->paused_until_us <= site->world->now_us) {
@@ -502,7 +490,7 @@ static void drill(struct site *site, struct site_server *original)
         copy->is_used) {
         return;
     }
-    copy->is_used = copy->is_copy = true;
+    copy->is_used = copy->is_copy = copy->machine->needs_dialer = true;
     copy->left = original->left;
     copy->listed = original->listed;
     memcpy(copy->machine->name, original->machine->name, sizeof copy->machine->name);

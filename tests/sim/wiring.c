@@ -274,6 +274,16 @@ void wiring_reply(void *context, struct cs_view frame)
           from->machines->world->now_us, frame);
 }
 
+static bool is_closed(const struct machine *machine, const struct machine_frame *frame)
+{
+    const struct machine *from = &machine->machines->at[frame->from];
+    bool is_open = !from->needs_dialer || frame->to_life == 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && !is_open; seat++) {
+        is_open = machine->routes[seat] == from->address;
+    }
+    return !is_open;
+}
+
 void wiring_deliver(struct machine *machine)
 {
     struct machines *machines = machine->machines;
@@ -287,7 +297,7 @@ void wiring_deliver(struct machine *machine)
         if (frame.at_us > now_us) {
             machine->frames[i] = machine->frames[kept];
             machine->frames[kept++] = frame;
-        } else if (machine->replica != NULL && !is_cut &&
+        } else if (machine->replica != NULL && !is_cut && !is_closed(machine, &frame) &&
                    (frame.to_life == 0 || frame.to_life == machine->life)) {
             machine->frame = &frame;
             replica_on_frame(machine->replica, view_of_buffer(&frame.bytes), NULL,
