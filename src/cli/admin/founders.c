@@ -16,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ASK_EVERY_MS = 20, QUORUM_WAIT_MS = 5000 };
+enum { ASK_EVERY_MS = 20, LOOK_UP_EVERY_MS = 500, QUORUM_WAIT_MS = 5000 };
 
 static bool is_uploading(const struct founders *founders, const struct founder *node)
 {
@@ -125,10 +125,11 @@ int founders_exchange(struct founders *founders, uint64_t now_ms)
     int code = CLI_OK;
     FOUNDERS_FOREACH(node, founders)
     {
-        if (code == CLI_OK && node->client == NULL) {
-            node->client =
-                target_connect(&founders->target, 1u << (node - founders->nodes));
-            code = node->client != NULL ? CLI_OK : CLI_USAGE;
+        // A container's name resolves only while it runs.
+        if (node->client == NULL && now_ms >= node->next_ms) {
+            node->client = target_try_connect(
+                &founders->target, 1u << (node - founders->nodes), &node->failure);
+            node->next_ms = now_ms + (node->client == NULL ? LOOK_UP_EVERY_MS : 0);
         }
         if (code == CLI_OK && node->future != NULL &&
             consens_future_is_done(node->future)) {

@@ -463,10 +463,10 @@ int target_find(const char *command,
     return code == CLI_OK ? code : console_fail(command, code, &error);
 }
 
-consens_client_t *target_connect(const struct target *target, uint32_t mask)
+consens_client_t *
+target_try_connect(const struct target *target, uint32_t mask, struct error *out_error)
 {
     struct endpoints chosen = {0};
-    struct error error = {0};
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         if ((mask >> i & 1u) != 0) {
             struct endpoint *endpoint = &chosen.items[chosen.count++];
@@ -474,14 +474,23 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
             endpoint->has_credential = target->credential.key_count > 0;
         }
     }
-    consens_client_t *client = client_new(&chosen, &target->credential, &error);
+    consens_client_t *client = client_new(&chosen, &target->credential, out_error);
     if (client == NULL) {
-        (void)console_fail(target->command, CLI_USAGE, &error);
         return NULL;
     }
     client_bind(client, true); // a command's later requests build on its earlier results
     if (mask != TARGET_ANY_NODE) {
         consens_client_set_discovery(client, false);
+    }
+    return client;
+}
+
+consens_client_t *target_connect(const struct target *target, uint32_t mask)
+{
+    struct error error = {0};
+    consens_client_t *client = target_try_connect(target, mask, &error);
+    if (client == NULL) {
+        (void)console_fail(target->command, CLI_USAGE, &error);
     }
     return client;
 }

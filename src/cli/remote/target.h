@@ -60,6 +60,9 @@ int target_find(const char *command,
 
 /* `mask` has a bit for each endpoint that the client may use. NULL: an error was printed. */
 consens_client_t *target_connect(const struct target *target, uint32_t mask);
+/* The same, but it prints nothing. */
+consens_client_t *
+target_try_connect(const struct target *target, uint32_t mask, struct error *out_error);
 
 /* Reads the secret file. */
 int target_load_secrets(const char *command,

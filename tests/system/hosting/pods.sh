@@ -36,6 +36,8 @@ ends() { # WHAT, SIGNAL, CODE
 declare -a firsts=()
 for i in 3 0 1; do pod "$i" && until_true 10 is_live "$i"; done
 is 'pods start before their names resolve' 0 $?
+echo 'hosts: files' >nsswitch.conf && mount --bind nsswitch.conf /etc/nsswitch.conf || exit 1
+like 'the order waits for those names' 'the wait is over.*cannot be looked up' "$("$consens" bootstrap --wait 1s 2>&1)"
 for i in 0 1 2 3; do echo "127.0.0.1$i kv-$i.kv"; done >>hosts
 like 'an unlisted pod does not stand in for a founder' 'kv-2' "$("$consens" bootstrap --wait 1s 2>&1 >/dev/null && echo founded)"
 pod 2
