@@ -48,7 +48,7 @@ COPY --from=build /image /
 LABEL org.opencontainers.image.title="consens" \
       org.opencontainers.image.description="A replicated key-value and coordination store" \
       org.opencontainers.image.licenses="EPL-2.0"
-ENV PATH=/usr/bin CONSENS_DATA=/data CONSENS_HTTP=0.0.0.0:3000
+ENV PATH=/usr/bin CONSENS_DATA=/data CONSENS_HTTP=[::]:3000
 # Group 0 may write the volumes, so any other user ID works too.
 USER 65532:0
 VOLUME ["/data"]

@@ -4,6 +4,7 @@
 #include "config/address.h"
 #include "config/machine.h"
 #include "config/names.h"
+#include "config/transport.h"
 #include "config/variables.h"
 
 #include <arpa/inet.h>
@@ -70,6 +71,11 @@ bool members_complete(const char *label,
                       struct settings_node *node,
                       struct error *out_error)
 {
+    char *const given[] = {node->http, node->peer, node->client, node->client_secure,
+                           node->etcd};
+    for (size_t i = 0; i < sizeof given / sizeof *given; i++) {
+        transport_narrow(given[i]);
+    }
     char *const endpoints[LISTENERS] = {node->http, node->peer, node->client};
     for (size_t kind = 1; kind < LISTENERS; kind++) {
         if (endpoints[kind][0] == '\0' &&

@@ -1,10 +1,12 @@
 #include "config/transport.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define ANY_IPV4 "0.0.0.0:"
+#define ANY_IPV6 "[::]:"
 
 const char *transport_secret(const struct settings *settings)
 {
@@ -70,5 +72,16 @@ void transport_widen(const char *address, char out[SETTINGS_TEXT_BYTES])
                        address, host + strlen(ANY_IPV4));
     } else {
         (void)snprintf(out, SETTINGS_TEXT_BYTES, "%s", address);
+    }
+}
+
+void transport_narrow(char address[SETTINGS_TEXT_BYTES])
+{
+    const char *host = strstr(address, ANY_IPV6);
+    if (host != NULL && !has_ipv6()) {
+        char narrow[SETTINGS_TEXT_BYTES] = "";
+        (void)snprintf(narrow, sizeof narrow, "%.*s" ANY_IPV4 "%s", (int)(host - address),
+                       address, host + strlen(ANY_IPV6));
+        memcpy(address, narrow, sizeof narrow);
     }
 }

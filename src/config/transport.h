@@ -31,4 +31,7 @@ bool transport_is_curve(const struct settings *settings);
  */
 void transport_widen(const char *address, char out[SETTINGS_TEXT_BYTES]);
 
+/* Turns a listen address on [::], with any prefix, into 0.0.0.0 if the kernel has no IPv6. */
+void transport_narrow(char address[SETTINGS_TEXT_BYTES]);
+
 #endif

@@ -1,3 +1,4 @@
+#define _GNU_SOURCE // syscall
 #include "config/variables.h"
 
 #include <netdb.h>
@@ -7,7 +8,9 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -24,6 +27,15 @@ int gethostname(char *name, size_t len)
 {
     (void)snprintf(name, len, "%s", host_name);
     return 0;
+}
+
+static bool lacks_ipv6;
+
+int socket(int domain, int type, int protocol)
+{
+    return lacks_ipv6 && domain == AF_INET6
+               ? -1
+               : (int)syscall(SYS_socket, domain, type, protocol);
 }
 
 // No name resolves.
@@ -69,6 +81,19 @@ static void assert_refused(int code, const char *words)
     if (strstr(error.text, words) == NULL) {
         assert_string_equal(error.text, words);
     }
+}
+
+static void a_kernel_without_ipv6_listens_on_ipv4(void **state)
+{
+    (void)state;
+    lacks_ipv6 = true;
+    int code = LOAD(THREE, "HTTP=[::]:3000", "ETCD=[::]:2379");
+    lacks_ipv6 = false;
+    assert_int_equal(code, 0);
+    assert_string_equal(own()->http, "0.0.0.0:3000");
+    assert_string_equal(own()->peer, "tcp://0.0.0.0:13000");
+    assert_string_equal(own()->client, "tcp://0.0.0.0:23000");
+    assert_string_equal(own()->etcd, "0.0.0.0:2379");
 }
 
 static void each_key_has_its_own_variable_whose_errors_name_it(void **state)
@@ -384,6 +409,7 @@ static void only_a_loopback_node_or_a_trial_founds_by_itself(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_kernel_without_ipv6_listens_on_ipv4),
         cmocka_unit_test(each_key_has_its_own_variable_whose_errors_name_it),
         cmocka_unit_test(only_an_empty_max_level_is_accepted),
         cmocka_unit_test(variables_lie_between_the_file_and_the_flags),

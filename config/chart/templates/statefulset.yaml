@@ -4,8 +4,7 @@
 {{- $names := list "localhost" $name (trimSuffix ".svc" $host) $host (print $host "." .Values.clusterDomain) -}}
 {{- $env := dict "CONSENS_JOIN" "1" "CONSENS_REJOIN" "1" "CONSENS_REALM" (print .Release.Namespace "/" .Release.Name) -}}
 {{- $_ := set $env "CONSENS_HTTP_NAMES" (concat $names .Values.service.names | join " ") -}}
-{{- $any := get .Values.env "CONSENS_HTTP" | toString | hasPrefix "[" | ternary "[::]" "0.0.0.0" -}}
-{{- if .Values.etcd }}{{ $_ := set $env "CONSENS_ETCD" (print $any ":2379") }}{{ end -}}
+{{- if .Values.etcd }}{{ $_ := set $env "CONSENS_ETCD" "[::]:2379" }}{{ end -}}
 {{- if .Values.adopt }}{{ $_ := set $env "CONSENS_ADOPT" "1" }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet

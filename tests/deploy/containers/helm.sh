@@ -131,7 +131,7 @@ part_files() {
             orders --is-upgrade --set bootstrap=true)"
     like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24"' "$(render -f values.yaml --set backup.keep=3)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
-    like "etcd's port listens on IPv6 if HTTP does" '"\[::\]:2379"' "$(render --set-string 'env.CONSENS_HTTP=[::]:3000' --set etcd=true)"
+    like "etcd's port listens on both families" '"\[::\]:2379"' "$(render --set etcd=true)"
     like 'a ServiceMonitor declares its token' '"token","add","prometheus".*"--monitor","--https-only"' "$(render --set serviceMonitor.enabled=true)"
 }
 

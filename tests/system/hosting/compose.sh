@@ -131,6 +131,7 @@ kill "${pids[0]}" && wait "${pids[0]}"
 for host in 0a1b2c 3d4e5f; do
     log_name=single spawn_node 0 run $host "$(block 'docker run' | grep -oP ' -e \K\S+')"
     until_true 30 is_ready 0
+    is 'a container listens on IPv6 too' 200 "$(code -g 'http://[::1]:3000/-/live')"
     visits=$(insist -XPOST "$(url 0)/visits?incr=1")
     kill "${pids[0]}" && wait "${pids[0]}"
 done
