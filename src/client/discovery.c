@@ -228,6 +228,21 @@ static void note_identity(struct links *links,
     }
 }
 
+/* A member that the node hears is of its cluster, so the survey need not ask it. */
+static void
+note_heard_members(struct links *links, uint32_t index, struct endpoints_report report)
+{
+    struct endpoints heard = {0};
+    for (uint32_t i = 0; i < report.member_count; i++) {
+        if (report.members[i].is_silent) {
+            report.members[i] = (struct member_ports){0};
+        }
+    }
+    discovery_list(&report, &links->credential, is_loopback(&links->items[index]),
+                   &heard);
+    links_note_members(links, index, report.cluster, &heard);
+}
+
 bool discovery_receive(struct discovery *discovery,
                        struct links *links,
                        uint32_t index,
@@ -244,7 +259,8 @@ bool discovery_receive(struct discovery *discovery,
         discovery_list(&report, &links->credential, is_loopback(link), &members);
     }
     if (!is_learned) {
-        links_note_members(links, index, report.cluster, &members);
+        note_heard_members(links, index,
+                           has_report ? report : (struct endpoints_report){0});
     }
     if (response->id == IDENTITY_ID) {
         return true;

@@ -140,6 +140,8 @@ tier_check_release() {
     step move-at-work counts tests/deploy/kubernetes/move.sh
     step kubeadm counts tests/deploy/kubernetes/kubeadm.sh
     step chart counts tests/deploy/containers/helm.sh files life
+    step chart-guard counts tests/deploy/containers/helm.sh guard
+    step chart-released counts tests/deploy/containers/helm.sh released
     step chart-rescue counts tests/deploy/containers/helm.sh rescue
     step dockerfile counts tests/deploy/containers/dockerfile.sh
     step dockerfile-static counts tests/deploy/containers/dockerfile.sh static

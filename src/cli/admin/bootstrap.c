@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/admin/founders.h"
@@ -31,6 +32,7 @@ enum {
     WAIT_MS_MAX = 24 * 3600 * 1000,
     RESTORE_BYTES_PER_MS = 2000, // a node is silent while it writes the backup
     SILENT_MS = 1000,            // a node that is down delays a repetition by this much
+    QUORUM_MS = 4000,            // a node reports a lost quorum for almost this long
     EXPLAIN_MS = 2000,           // the command then says what it waits for
 };
 
@@ -46,9 +48,10 @@ struct given {
 
 struct bootstrap {
     struct founders founders;
-    bool has_acted;     // it has given an order that can change a node
-    bool has_heard_all; // or has waited SILENT_MS for the rest
-    char *advice;       // is printed after a restore; or NULL
+    bool has_acted;      // it has given an order that can change a node
+    bool is_quorum_real; // one that is reported now has outlasted QUORUM_MS
+    bool has_heard_all;  // or has waited SILENT_MS for the rest
+    char *advice;        // is printed after a restore; or NULL
 };
 
 /* ---- the backup ---- */
@@ -139,6 +142,16 @@ static bool has_cluster(const struct founder *node)
     return node->report.cluster[0] != '\0';
 }
 
+static bool do_all_respond(struct founders *founders)
+{
+    bool do_all = true;
+    FOUNDERS_FOREACH(node, founders)
+    {
+        do_all &= founder_responds(node);
+    }
+    return do_all;
+}
+
 static bool is_any_busy(struct founders *founders)
 {
     bool is_busy = false;
@@ -219,15 +232,14 @@ static int check_lists(struct founders *founders, struct error *out)
 static int judge_founding(struct bootstrap *job, struct error *out)
 {
     struct founders *founders = &job->founders;
-    bool do_all_respond = true;
     FOUNDERS_FOREACH(node, founders)
     {
         if (has_cluster(node)) {
             return judge_existing(job, node, out);
         }
-        do_all_respond &= founder_responds(node);
     }
-    if (!founders->order.is_question || !do_all_respond || is_any_busy(founders)) {
+    if (!founders->order.is_question || !do_all_respond(founders) ||
+        is_any_busy(founders)) {
         return CLI_CONTINUE;
     }
     int code = check_lists(founders, out);
@@ -243,6 +255,11 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
     struct founders *founders = &job->founders;
     struct bootstrap_order *order = &founders->order;
     const struct founder *survivor = founders_find(founders, order->survivor);
+    if (survivor == NULL && do_all_respond(founders)) {
+        (void)error_set(out, "no node is named %s; the settings list %s", order->survivor,
+                        founders->nodes[0].report.founders);
+        return CLI_USAGE;
+    }
     if (survivor == NULL || !founder_responds(survivor)) {
         return CLI_CONTINUE;
     }
@@ -254,6 +271,9 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
             "is mounted, or name another node",
             report->name);
         return CLI_CONFLICT;
+    }
+    if (report->has_quorum && !report->is_recovered && !job->is_quorum_real) {
+        return CLI_CONTINUE;
     }
     if (report->has_quorum && !report->is_recovered) {
         (void)error_set(
@@ -363,6 +383,7 @@ static int run(struct bootstrap *job, uint64_t wait_ms, struct error *out)
         if (code != CLI_OK) {
             return code;
         }
+        job->is_quorum_real = now_ms >= started_ms + smaller(QUORUM_MS, wait_ms);
         job->has_heard_all = true;
         FOUNDERS_FOREACH(node, founders)
         {

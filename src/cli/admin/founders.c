@@ -161,33 +161,40 @@ void founders_close(struct founders *founders)
     }
 }
 
-bool founders_report_quorum(const struct target_options *options,
-                            const struct settings *settings,
-                            const char *cluster,
-                            char out_name[MEMBER_NAME_BYTES])
+bool founders_check_no_quorum(const struct target_options *options,
+                              const struct settings *settings,
+                              const char *cluster,
+                              struct error *out_error)
 {
     struct founders *founders = alloc_zeroed(1, sizeof *founders);
     founders->order = (struct bootstrap_order){BOOTSTRAP_RECOVER, .is_question = true};
-    bool goes_on = target_is_usable(options) &&
+    bool goes_on = settings->node_count > 1 && target_is_usable(options) &&
                    target_find("recover", options, &founders->target) == CLI_OK &&
                    founders_exchange(founders, clock_now_ms()) == CLI_OK;
     // The first responses arrive meanwhile. A member that dials this node is worth a longer wait.
-    bool is_dialed = goes_on && probe_finds_peer(settings, NULL, 0, PROBE_ROUND_MS);
+    bool is_dialed = probe_finds_peer(settings, NULL, 0, PROBE_ROUND_MS);
     uint64_t until_ms = clock_now_ms() + (is_dialed ? QUORUM_WAIT_MS : 0);
-    out_name[0] = '\0';
+    uint32_t known_count = 0;
+    bool has_quorum = false;
     while (goes_on && founders_exchange(founders, clock_now_ms()) == CLI_OK) {
-        uint32_t silent_count = 0;
+        known_count = 0;
         FOUNDERS_FOREACH(node, founders)
         {
-            silent_count += !founder_is_known(node);
-            if (node->report.has_quorum && strcmp(node->report.cluster, cluster) == 0) {
-                memcpy(out_name, node->report.name, MEMBER_NAME_BYTES);
-            }
+            known_count += founder_is_known(node);
+            has_quorum |=
+                node->report.has_quorum && strcmp(node->report.cluster, cluster) == 0;
         }
-        goes_on = out_name[0] == '\0' && silent_count > 1 && clock_now_ms() < until_ms;
+        goes_on = !has_quorum && known_count + 1 < founders->target.endpoints.count &&
+                  clock_now_ms() < until_ms;
         (void)poll(NULL, 0, 1);
     }
     founders_close(founders);
     free(founders);
-    return out_name[0] != '\0';
+    if (has_quorum) {
+        return error_set(out_error, "the cluster has a quorum, so it needs no recovery");
+    }
+    return !is_dialed || known_count > 0 ||
+           error_set(
+               out_error,
+               "another member runs, and may have a quorum: stop all members first");
 }

@@ -28,8 +28,8 @@ struct founders {
 };
 
 #define FOUNDERS_FOREACH(node, founders)                                                 \
-    for (struct founder *node = (founders)->nodes;                                       \
-         node < (founders)->nodes + (founders)->target.endpoints.count; node++)
+    for (struct founder * (node) = (founders)->nodes;                                    \
+         (node) < (founders)->nodes + (founders)->target.endpoints.count; (node)++)
 
 static inline bool founder_is_known(const struct founder *node)
 {
@@ -54,12 +54,12 @@ struct founder *founders_find(struct founders *founders, const char *name);
 void founders_close(struct founders *founders);
 
 /*
- * For a stopped node with these settings: true if another one reports that this cluster has a quorum.
- * Its name goes to `out_name`. It takes 300 ms, or up to 5 s if a member calls the node.
+ * For a stopped node with these settings: false if its cluster may have a quorum. Either a node reports
+ * that, or a member dials this node, and none reports. It takes 300 ms, or up to 5 s if one dials.
  */
-bool founders_report_quorum(const struct target_options *options,
-                            const struct settings *settings,
-                            const char *cluster,
-                            char out_name[MEMBER_NAME_BYTES]);
+bool founders_check_no_quorum(const struct target_options *options,
+                              const struct settings *settings,
+                              const char *cluster,
+                              struct error *out_error);
 
 #endif

@@ -20,6 +20,7 @@
 #include "config/shell_command.h"
 #include "engine/kv/records/record.h"
 #include "engine/snapshot/file.h"
+#include "node/run/members_writer.h"
 #include "node/start/directory.h"
 #include "node/start/offline_replay.h"
 #include "node/start/state_file.h"
@@ -452,23 +453,27 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
 }
 
 /* The new cluster would stop the one that serves (Z16), and may lack its writes. */
-static int check_no_quorum(const struct recovery *recovery, struct error *out_error)
+static int check_no_quorum(const struct recovery *recovery,
+                           const struct files *files,
+                           struct error *out_error)
 {
     const struct target_options options = {.config = recovery->source.file,
                                            .secret = recovery->source.secret};
-    char name[MEMBER_NAME_BYTES];
-    if (recovery->settings.node_count == 1 || recovery->settings.as_etcd.is_on ||
-        !founders_report_quorum(&options, &recovery->settings,
-                                field_format_id(recovery->replay.head.cluster_id).text,
-                                name)) {
+    const struct id_text cluster = field_format_id(recovery->replay.head.cluster_id);
+    struct settings settings = recovery->settings;
+    if (settings.as_etcd.is_on) { // only its directory knows its address
+        struct address_book address_book;
+        members_writer_read(files, &address_book);
+        memcpy(settings.nodes[settings.node_index].peer,
+               address_book.infos[address_book.own_index].peer, SETTINGS_TEXT_BYTES);
+        settings.as_etcd.is_peer_closed = false;
+    }
+    if (founders_check_no_quorum(&options, &settings, cluster.text, out_error)) {
         return CLI_OK;
     }
-    (void)error_set(
+    error_add(
         out_error,
-        "%s reports that the cluster has a quorum, so it needs no recovery. Nothing "
-        "was changed. To repair this node, replace it (members.md). For a drill on a "
-        "copy, use settings that list no other node",
-        name);
+        ". Nothing was changed. To repair only this node, replace it (members.md). For a drill on a copy, use other addresses");
     return CLI_CONFLICT;
 }
 
@@ -487,7 +492,7 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
     int code = (int)directory_open(&files, directory, FOR_RESCUE, out_error);
     code = code == CLI_OK ? recover_read(&job, out_error) : code;
     code = code == CLI_OK ? check_damage(recovery, out_error) : code;
-    code = code == CLI_OK ? check_no_quorum(recovery, out_error) : code;
+    code = code == CLI_OK ? check_no_quorum(recovery, &files, out_error) : code;
     code = code == CLI_OK ? recover_write(&job, out_error) : code;
     if (code == CLI_OK && !print_forced(recovery, job.kept.text)) {
         (void)error_set(out_error,

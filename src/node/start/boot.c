@@ -403,6 +403,8 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .takeover_advice = engine->starting->warnings[WARNING_OF_TAKEOVER].text,
         .expects_returning = engine->settings->is_rejoin,
         .rejoin.is_replaced = starting_has(engine->starting, DISK_REPLACED),
+        .awaits_bootstrap = starting_has(engine->starting, SELF_WAITS) ||
+                            starting_has(engine->starting, PORT_DIALED),
         .is_unlisted = engine->settings->is_unlisted,
         .needs_entry = engine->settings->as_etcd.is_on,
         .never_founds = engine->settings->as_etcd.is_on && engine->settings->is_join,

@@ -80,6 +80,7 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     if (facts[DISK_HALTED]) {
         (void)error_set(&found->detail, "%s", why);
     }
+    facts[DISK_SUCCESSOR] = !id_is_none(found->source.predecessor);
     facts[DISK_ORDERED] = has_note(files, NOTE_ORDERED, &note, &error);
     facts[DISK_IMPORTING] = has_note(files, NOTE_IMPORTING, &note, &error);
     facts[DISK_TWICE] = has_note(files, NOTE_TWICE, &note, &error);

@@ -32,11 +32,17 @@ void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report 
     writer_put_array(out, report->member_count);
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct member_ports *member = &report->members[i];
-        writer_put_array(out, MEMBER_FIELDS + (member->inner.bytes > 0 ? 1 : 0));
+        bool has_inner = member->inner.bytes > 0;
+        writer_put_array(out, MEMBER_FIELDS + (member->is_silent ? 2
+                                               : has_inner       ? 1
+                                                                 : 0));
         writer_put_bytes(out, member->client);
         writer_put_bytes(out, member->secure);
-        if (member->inner.bytes > 0) {
-            writer_put_bytes(out, member->inner);
+        if (has_inner || member->is_silent) {
+            writer_put_bytes(out, has_inner ? member->inner : member->client);
+        }
+        if (member->is_silent) {
+            writer_put_u64(out, 1);
         }
     }
     if (optional_count > 0) {
@@ -71,6 +77,8 @@ bool endpoints_report_unpack(struct cs_view bytes, struct endpoints_report *out_
         if (member_fields > MEMBER_FIELDS) {
             out_report->members[i].inner = reader_take_bytes(&optional, SIZE_MAX);
         }
+        out_report->members[i].is_silent =
+            member_fields > MEMBER_FIELDS + 1 && reader_take_u64(&optional, 1) == 1;
         skip_fields(&reader, member_fields, MEMBER_FIELDS);
     }
     struct reader last = reader; // likewise

@@ -11,12 +11,18 @@ serves 'a cluster runs'
 write 0 key old >out
 insist "$(url 0)/-/snapshot" -o backup >out
 end 0
+like 'a node that cannot ask the others is not recovered beside them' 'another member runs' "$(alone recover --force 2>&1)"
 rm -r d/n0
 alone snapshot restore backup >out
 spawn_node 0 "$consens" server --data d --node n0 --http "127.0.0.1:${ports[0]}"
+says 'a member that is restored beside its serving cluster waits' 0 'A restore would stop that cluster' status
+is '... and that cluster serves on' created "$(put_until 1 later 1)"
+kill -STOP "${pids[1]}" "${pids[2]}"
+until_true 30 is_ready 0
+is 'once the old majority is silent, the restored cluster serves' old "$(get_until 0 key)"
+kill -CONT "${pids[1]}" "${pids[2]}"
 until_true 30 have_refused 1 2
-is 'a serving majority stops when a restore of its backup replies' 0 $?
-is '... and the restored cluster serves' old "$(get_until 0 key)"
+is '... and that majority stops when it meets it, although it has been serving' 0 $?
 
 end 0 1 2
 rm -r d node-?.log

@@ -208,7 +208,7 @@ static struct survey take_survey(const struct replica *replica)
         .has_config = config->member_count > 0,
         .is_restored =
             replica_storage_of(replica).snapshot_slot > 0 && config->started == 0,
-        .awaits_order = replica_settings_of(replica)->core.awaits_order,
+        .awaits_order = replica_settings_of(replica)->awaits_bootstrap,
     };
     uint32_t forming = 0;
     survey.is_begun = survey.has_config && config->started == 0;

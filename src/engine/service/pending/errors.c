@@ -171,7 +171,7 @@ static void add_starting(const struct replica *replica, struct error *out)
         return;
     }
     if (replica_view(replica)->role == PAXOS_FORMING &&
-        replica_settings_of(replica)->core.awaits_order) {
+        replica_settings_of(replica)->awaits_bootstrap) {
         error_add(out,
                   "%s has no data, and waits for its cluster or for consens bootstrap. "
                   "Nothing was applied; its log and /-/status say what to check first",

@@ -1,6 +1,7 @@
 #include "engine/service/reports/endpoints.h"
 
 #include "engine/kv/etcd.h"
+#include "engine/paxos/member.h"
 #include "engine/replica/origin.h"
 #include "engine/service/members/member_set.h"
 #include "engine/service/reports/health.h"
@@ -28,6 +29,8 @@ void endpoints_write_report(const struct replica *replica,
         .generation = paxos_latest_of(replica_core(replica))->generation,
         .is_ready = health_is_ready(replica),
     };
+    uint32_t own = replica_settings_of(replica)->core.member_index;
+    uint32_t heard = paxos_answering_of(replica_core(replica), own) | 1u << own;
     MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
         const struct member_info *info = replica_member_info(replica, member);
@@ -36,7 +39,8 @@ void endpoints_write_report(const struct replica *replica,
         report.members[report.member_count++] =
             (struct member_ports){.client = view_of_text(info->client),
                                   .secure = view_of_text(info->secure),
-                                  .inner = announcement_unpack(announced).inner_client};
+                                  .inner = announcement_unpack(announced).inner_client,
+                                  .is_silent = !mask_has(heard, member)};
     }
     endpoints_report_pack(out, &report);
 }

@@ -37,6 +37,7 @@ enum start_fact {
     DISK_UNUSED,     // no cluster can start with it unless it runs again
     DISK_RESTORED,   // it began with a backup or an import
     DISK_ORDERED,    // ... for an order
+    DISK_SUCCESSOR,  // ... of a cluster, whose members the new one would stop
     DISK_IMPORTING,  // ... of etcd's files, which have not all been moved yet
     DISK_SAME,       // ... and still hold the data with which it got its Config
     DISK_LOG,        // its log or snapshot has a slot
@@ -99,6 +100,7 @@ enum start_fact {
     PEERS_FORK,       // a copy of the only voter replies, and has dropped this node
     PEERS_CALL,       // another cluster has a member of this node's name
     PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
+    PEERS_SERVING,    // another cluster with a leader has lately had a member of this name
     PEERS_DATA,       // a node with the data of a cluster is heard
     PEERS_WILLING,    // all other founders are empty, or have restored the same backup
     PEERS_VOID,       // all respond without START, and one has another directory now

@@ -238,6 +238,10 @@ static void hear_clusters(struct peer_facts *known,
         known->old_leader_until_ms = now_ms + START_LISTEN_MS;
     }
     facts[PEERS_OLD_LEADER] = is_old && now_ms < known->old_leader_until_ms;
+    if (facts[PEERS_CALL] && news.foreign_has_leader) {
+        known->serving_until_ms = now_ms + SEEN_MS;
+    }
+    facts[PEERS_SERVING] = now_ms < known->serving_until_ms;
 }
 
 /* ---- founders ---- */

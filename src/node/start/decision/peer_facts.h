@@ -23,6 +23,7 @@ struct peer_facts { // begins as zero, and lasts as long as the process
     uint64_t uploaded_bytes; // of its backup; the caller sets these two
     struct id_text staged;   // the backup that the directory holds
     uint64_t old_leader_until_ms;
+    uint64_t serving_until_ms;
     struct takeover_facts takeover;
     // For messages:
     struct paxos_id other; // the last other cluster that was heard

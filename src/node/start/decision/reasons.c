@@ -189,6 +189,11 @@ static const struct {
 [WHY_ORDER_WAITS] = {.text =
     "{node} waits for {unwilling}: each founder must run, be empty, and be reachable at "
     "its peer port"},
+[WHY_RESTORE_BESIDE_LEADER] = {.text =
+    "{node} holds a restored backup, but is a member of the cluster {other}, which "
+    "serves. A restore would stop that cluster, and lose its later writes, so this node "
+    "waits. To repair only this member, move {directory} aside, and {join}. To give up "
+    "those writes, stop all other members"},
 [WHY_RESTORE_FAILED] = {ENGINE_EXIT_REFUSED,
     "{node} cannot restore the backup: {failure}"},
 [WHY_RECOVER_NO_DATA] = {ENGINE_EXIT_REFUSED,

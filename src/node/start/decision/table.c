@@ -19,7 +19,11 @@
 
 #include <string.h>
 
-enum { FACTS_MAX = 6, LISTEN = START_LISTEN_MS };
+enum {
+    FACTS_MAX = 6,
+    LISTEN = START_LISTEN_MS,
+    CALL = 1300, // a running member dials within 220 ms, and then calls once a second
+};
 
 struct row {
     int16_t when[FACTS_MAX];
@@ -35,6 +39,7 @@ struct row {
 #define ELSE        IF(NO_FACT)
 #define REFUSE(why) DO_REFUSE, WHY_##why
 #define WARN(why)   DO_NOTHING, WHY_##why
+#define BY_COMMAND  DISK_RESTORED, -DISK_ORDERED
 #define TAKING_OVER FILES_PENDING, -DISK_STARTED
 #define MAY_REJOIN  SET_REJOIN, -WAS_MEMBER, -WAS_STAGED
 
@@ -124,6 +129,7 @@ static const struct row TABLE[] = {
     {IF(DISK_ORDERED), DO_WAIT, .sets = SELF_WAITS},
     // `consens snapshot restore` and a takeover are orders of their own.
     {IF(DISK_RESTORED, SELF_NO_CLOCK), REFUSE(NO_CLOCK)},
+    {IF(DISK_RESTORED, DISK_SUCCESSOR)}, // it listens first
     {IF(DISK_RESTORED), DO_FOUND},
     // The operator expects data, and waiting would bring none.
     {IF(SET_REMOVED), REFUSE(REMOVED_SETTING)},
@@ -139,8 +145,11 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order found a cluster? (C11)
     {IF(DISK_STARTED)},
-    {IF(DISK_RESTORED, -DISK_ORDERED, ORDER_FOUNDS), WARN(ORDER_BESIDE_RESTORE)},
-    {IF(DISK_RESTORED, -DISK_ORDERED)},
+    // A successor would stop a cluster that serves, and hide its later writes (Z16).
+    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, PEERS_SERVING), WARN(RESTORE_BESIDE_LEADER)},
+    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, SELF_FIRST), DO_FOUND, .wait = CALL},
+    {IF(BY_COMMAND, ORDER_FOUNDS), WARN(ORDER_BESIDE_RESTORE)},
+    {IF(BY_COMMAND)},
     // A Config that names a lost directory never starts. START would have come by then (C8).
     {IF(DISK_CONFIG, PEERS_VOID), DO_DISCARD, .wait = LISTEN},
     {IF(DISK_CONFIG)},
@@ -163,6 +172,7 @@ static const struct row TABLE[] = {
     // Only one node creates the Config, so two orders cannot found two clusters (C8).
     {IF(-SELF_FIRST)},
     {IF(-PEERS_WILLING), WARN(ORDER_WAITS)},
+    {IF(DISK_SUCCESSOR), DO_FOUND, .wait = CALL},
     {ELSE, DO_FOUND},
 
 {.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order recover from this node? (Z13)
