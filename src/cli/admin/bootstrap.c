@@ -130,6 +130,13 @@ static int open_backup(const char *path, struct bootstrap *job, struct error *ou
         (void)snprintf(copy, sizeof copy, "/proc/self/fd/%d", handle);
         path = copy;
     }
+    if (S_ISDIR(status.st_mode) || status.st_size == 0) {
+        if (backup_check_wrapping(path, out_error)) {
+            (void)error_set(out_error, "the backup is %s. Give the file of one backup",
+                            S_ISDIR(status.st_mode) ? "a directory" : "empty");
+        }
+        return CLI_USAGE;
+    }
     founders->backup = handle;
     founders->order.bytes = (uint64_t)status.st_size;
     return check_backup(path, job, out_error);
@@ -232,6 +239,7 @@ static int check_lists(struct founders *founders, struct error *out)
 static int judge_founding(struct bootstrap *job, struct error *out)
 {
     struct founders *founders = &job->founders;
+    job->has_acted = founders->is_taken;
     FOUNDERS_FOREACH(node, founders)
     {
         if (has_cluster(node)) {
@@ -245,48 +253,45 @@ static int judge_founding(struct bootstrap *job, struct error *out)
     int code = check_lists(founders, out);
     if (code == CLI_CONTINUE) {
         founders_give_order(founders);
-        job->has_acted = true;
     }
     return code;
 }
 
-static int judge_recovery(struct bootstrap *job, struct error *out)
+/* The survivor itself may be cut off from a quorum that serves. */
+static const struct founder *find_quorum(struct founders *founders,
+                                         const struct founder *survivor)
+{
+    FOUNDERS_FOREACH(node, founders)
+    {
+        if (founder_responds(node) && node->report.has_quorum &&
+            strcmp(node->report.cluster, survivor->report.cluster) == 0) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+static int
+judge_survivor(struct bootstrap *job, const struct founder *survivor, struct error *out)
 {
     struct founders *founders = &job->founders;
     struct bootstrap_order *order = &founders->order;
-    const struct founder *survivor = founders_find(founders, order->survivor);
-    if (survivor == NULL && do_all_respond(founders)) {
-        (void)error_set(out, "no node is named %s; the settings list %s", order->survivor,
-                        founders->nodes[0].report.founders);
-        return CLI_USAGE;
-    }
-    if (survivor == NULL || !founder_responds(survivor)) {
-        return CLI_CONTINUE;
-    }
     const struct bootstrap_report *report = &survivor->report;
-    if (!has_cluster(survivor)) {
+    const struct founder *witness = find_quorum(founders, survivor);
+    if (witness != NULL && !(report->is_recovered && report->has_quorum)) {
+        order->is_question = true;
         (void)error_set(
             out,
-            "%s has no data to recover. Nothing was changed. Check that its volume "
-            "is mounted, or name another node",
-            report->name);
-        return CLI_CONFLICT;
+            "%s reports that the cluster has a quorum, so it needs no recovery. "
+            "Nothing was changed. Repair the network of a node that is cut off, "
+            "and start a lost one with an empty directory",
+            witness->report.name);
+        return job->is_quorum_real ? CLI_CONFLICT : CLI_CONTINUE;
     }
-    if (report->has_quorum && !report->is_recovered && !job->is_quorum_real) {
-        return CLI_CONTINUE;
-    }
-    if (report->has_quorum && !report->is_recovered) {
-        (void)error_set(
-            out,
-            "the cluster of %s has a quorum, so it needs no recovery. Nothing was "
-            "changed. Start a lost node with an empty directory, and it joins",
-            report->name);
-        return CLI_CONFLICT;
-    }
-    bool is_due = order->is_question || (!job->has_acted && !report->has_quorum);
-    if (is_due && !is_any_busy(founders)) {
+    bool is_due = order->is_question || (!job->has_acted && witness == NULL);
+    if (is_due && job->has_heard_all && !is_any_busy(founders)) {
         // After a recovery that was interrupted, the order only leads the other survivors there.
-        job->has_acted = !report->has_quorum;
+        job->has_acted = witness == NULL;
         memcpy(order->cluster, report->cluster,
                job->has_acted ? sizeof order->cluster : 0);
         founders_give_order(founders);
@@ -297,6 +302,33 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
     job->has_acted &=
         strcmp(report->cluster, order->cluster) != 0; // or its quorum has returned
     return CLI_OK;
+}
+
+static int judge_recovery(struct bootstrap *job, struct error *out)
+{
+    struct founders *founders = &job->founders;
+    const char *name = founders->order.survivor;
+    const struct founder *survivor = founders_find(founders, name);
+    // A member that no settings list becomes known when it calls the others.
+    if (survivor == NULL && do_all_respond(founders) && job->is_quorum_real) {
+        (void)error_set(
+            out,
+            "no node is named %s; the settings list %s. Name a node that they "
+            "omit with --endpoints",
+            name, founders->nodes[0].report.founders);
+        return CLI_USAGE;
+    }
+    if (survivor == NULL || !founder_responds(survivor)) {
+        return CLI_CONTINUE;
+    }
+    if (!has_cluster(survivor)) {
+        (void)error_set(out,
+                        "%s has no data to recover. Nothing was changed. Its status says "
+                        "where to look for its data; or name another node",
+                        name);
+        return CLI_CONFLICT;
+    }
+    return judge_survivor(job, survivor, out);
 }
 
 static int judge(struct bootstrap *job, struct error *out)
@@ -390,7 +422,9 @@ static int run(struct bootstrap *job, uint64_t wait_ms, struct error *out)
             job->has_heard_all &=
                 founder_is_known(node) || now_ms >= started_ms + SILENT_MS;
         }
-        if ((code = judge(job, out)) != CLI_CONTINUE) {
+        struct error verdict = {0};
+        if ((code = judge(job, &verdict)) != CLI_CONTINUE) {
+            *out = verdict;
             return code;
         }
         uint64_t writing_ms =
@@ -471,8 +505,13 @@ static bool read_order(const struct given *given,
                                             : BOOTSTRAP_FOUND;
     order->is_question = true;
     order->accepts_database = given->accepts_database;
+    char text[ENVIRONMENT_TEXT_BYTES];
+    bool expects_data = environment_read("CONSENS_RESTORE", text) != NULL ||
+                        environment_read("CONSENS_RECOVER", text) != NULL;
     const char *mistake =
-        given->backup != NULL && given->survivor != NULL
+        expects_data && order->kind == BOOTSTRAP_FOUND
+            ? "CONSENS_RESTORE and CONSENS_RECOVER no longer act. Give --from or --from-node, or unset them to found an empty cluster"
+        : given->backup != NULL && given->survivor != NULL
             ? "give either --from or --from-node"
         : given->backup != NULL && given->backup[0] == '\0' ? "--from is empty"
         : given->given_up != NULL && given->survivor == NULL

@@ -18,12 +18,18 @@
 
 enum { ASK_EVERY_MS = 20, LOOK_UP_EVERY_MS = 500, QUORUM_WAIT_MS = 5000 };
 
+static bool is_first(const struct founder *node)
+{
+    const char *names = node->report.founders;
+    return founder_is_known(node) &&
+           view_is_text(view_of(names, strcspn(names, ",")), node->report.name);
+}
+
 static bool is_uploading(const struct founders *founders, const struct founder *node)
 {
     const struct bootstrap_report *report = &node->report;
-    return !founders->order.is_question && founder_responds(node) && !report->is_busy &&
-           report->cluster[0] == '\0' && report->reason[0] == '\0' &&
-           report->received < founders->order.bytes;
+    return founder_responds(node) && report->is_taken && report->cluster[0] == '\0' &&
+           report->reason[0] == '\0' && report->received < founders->order.bytes;
 }
 
 static int send_order(const struct founders *founders, struct founder *node)
@@ -46,6 +52,8 @@ static int send_order(const struct founders *founders, struct founder *node)
     struct cs_buffer order = {0};
     struct bootstrap_order placed = founders->order;
     placed.offset = offset;
+    placed.is_question |=
+        placed.kind != BOOTSTRAP_RECOVER && !founders->is_taken && !is_first(node);
     bootstrap_pack_order(&placed, &order);
     consens_request_t *request =
         request_of(OP_BOOTSTRAP, order.data, order.bytes, part, bytes);
@@ -68,6 +76,7 @@ static int take_response(struct founders *founders, struct founder *node, uint64
             founders->progress_ms = now_ms;
         }
         node->report = report;
+        founders->is_taken |= report.is_taken && is_first(node);
         node->failure.text[0] = '\0';
     } else {
         (void)error_set(&node->failure, "%s",
@@ -92,21 +101,12 @@ struct founder *founders_find(struct founders *founders, const char *name)
     return NULL;
 }
 
-/* While an endpoint is silent, it may be any of the listed nodes. */
-static void add_listed(struct founders *founders)
+static void add_nodes(struct founders *founders, const char *names, const char *addresses)
 {
     struct endpoints *endpoints = &founders->target.endpoints;
-    FOUNDERS_FOREACH(node, founders)
-    {
-        if (!founder_is_known(node)) {
-            return;
-        }
-    }
-    const struct bootstrap_report *report = &founders->nodes[0].report;
     struct endpoints listed;
     struct error ignored;
-    const char *names = report->founders;
-    bool is_valid = endpoints_parse(report->endpoints, &listed, &ignored);
+    bool is_valid = *names != '\0' && endpoints_parse(addresses, &listed, &ignored);
     for (uint32_t i = 0; is_valid && i < listed.count && *names != '\0'; i++) {
         char name[MEMBER_NAME_BYTES];
         size_t bytes = strcspn(names, ",");
@@ -117,6 +117,23 @@ static void add_listed(struct founders *founders)
             !endpoints_has(endpoints, listed.items[i].name)) {
             endpoints->items[endpoints->count++] = listed.items[i];
         }
+    }
+}
+
+/* A silent endpoint may be any of the founders, and a wrong address would hold up a founding. */
+static void add_listed(struct founders *founders)
+{
+    bool are_all_known = true;
+    FOUNDERS_FOREACH(node, founders)
+    {
+        are_all_known &= founder_is_known(node);
+        if (founders->order.kind == BOOTSTRAP_RECOVER) {
+            add_nodes(founders, node->report.later, node->report.later_endpoints);
+        }
+    }
+    if (are_all_known || founders->order.kind == BOOTSTRAP_RECOVER) {
+        add_nodes(founders, founders->nodes[0].report.founders,
+                  founders->nodes[0].report.endpoints);
     }
 }
 

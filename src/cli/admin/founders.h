@@ -23,6 +23,7 @@ struct founders {
     struct target target;
     struct founder nodes[CONSENS_ENDPOINTS_MAX]; // one for each endpoint
     struct bootstrap_order order;
+    bool is_taken;        // the first founder has taken it
     int backup;           // a descriptor; only for a restore
     uint64_t progress_ms; // when a node last reported that it had come further
 };
@@ -47,7 +48,10 @@ static inline bool founder_responds(const struct founder *node)
  * code of a printed error.
  */
 int founders_exchange(struct founders *founders, uint64_t now_ms);
-/* Ends the questions: from now on the nodes take the order. */
+/*
+ * Ends the questions. An order to found or restore goes to the first founder, and to the others once
+ * that one has taken it, so that two commands cannot block each other.
+ */
 void founders_give_order(struct founders *founders);
 /* NULL: no node of that name has responded. */
 struct founder *founders_find(struct founders *founders, const char *name);

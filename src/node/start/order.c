@@ -146,6 +146,27 @@ static void list_founders(const struct settings *settings,
     (void)store_view(out->endpoints, view_of_text(endpoints.text));
 }
 
+/* Members that have joined by a URL are in no settings, but a recovery must reach them. */
+static void
+list_later(const struct engine *engine, bool is_secure, struct bootstrap_report *out)
+{
+    struct error names = {0};
+    struct error endpoints = {0};
+    MEMBER_SET_FOREACH(member, member_set_of_members(engine->replica))
+    {
+        const struct member_info *info = replica_member_info(engine->replica, member);
+        const char *endpoint =
+            is_secure && info->secure[0] != '\0' ? info->secure : info->client;
+        if (endpoint[0] != '\0' && !bootstrap_lists(out->founders, info->name)) {
+            const char *separator = names.text[0] != '\0' ? "," : "";
+            error_add(&names, "%s%s", separator, info->name);
+            error_add(&endpoints, "%s%s", separator, endpoint);
+        }
+    }
+    (void)store_view(out->later, view_of_text(names.text));
+    (void)store_view(out->later_endpoints, view_of_text(endpoints.text));
+}
+
 static void describe_node(const struct engine *engine, struct bootstrap_report *out)
 {
     const struct disk_facts *found = &engine->starting->found;
@@ -217,6 +238,7 @@ enum cs_status order_receive(struct engine *engine,
             engine->starting->watch_ms = 0; // the warning must follow in this turn
         }
         peer_facts_take_order(known, &order, now_ms);
+        report.is_taken = true;
         receive_part(engine, order.offset, call->part);
         if (was_live) { // the table has seen it
             describe_order(engine, &report);
@@ -229,6 +251,7 @@ enum cs_status order_receive(struct engine *engine,
                       out_report);
     }
     list_founders(engine->settings, call->is_root, &report);
+    list_later(engine, call->is_root, &report);
     describe_node(engine, &report);
     bootstrap_pack_report(&report, out_report);
     return CS_OK;

@@ -87,7 +87,8 @@ int restore_choose_jump(const struct settings *settings,
 {
     const char *name = order->has_jump ? "--bump-revision" : "server/bump-revision";
     *out_jump = order->jump;
-    if (!order->has_jump && !text_parse_u64(view_of_text(settings->jump), out_jump)) {
+    if (!order->has_jump &&
+        (order->is_by_clock || !text_parse_u64(view_of_text(settings->jump), out_jump))) {
         *out_jump = ORIGIN_JUMP_BY_CLOCK;
         if (origin_is_clock_set(order->wall_us)) {
             return ENGINE_EXIT_OK;
@@ -111,7 +112,9 @@ int restore_choose_jump(const struct settings *settings,
 struct restore_order restore_order_of(const struct bootstrap_order *order,
                                       uint64_t wall_us)
 {
-    struct restore_order options = {.word = "", .wall_us = wall_us};
+    struct restore_order options = {.word = "",
+                                    .is_by_clock = order->kind != 0,
+                                    .wall_us = wall_us};
     options.has_jump = text_parse_u64(view_of_text(order->jump), &options.jump);
     return options;
 }

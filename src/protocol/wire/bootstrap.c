@@ -40,14 +40,25 @@ static const struct field ORDER[] = {
 };
 
 static const struct field REPORT[] = {
-    OF_REPORT(name),         OF_REPORT(founders),
-    OF_REPORT(endpoints),    OF_REPORT(is_founder),
-    OF_REPORT(cluster),      OF_REPORT(source),
-    OF_REPORT(is_recovered), OF_REPORT(has_quorum),
-    OF_REPORT(is_ready),     OF_REPORT(is_learner),
-    OF_REPORT(is_busy),      OF_REPORT(received),
-    OF_REPORT(part_bytes),   OF_REPORT(is_refused),
-    OF_REPORT(reason),       {},
+    OF_REPORT(name),
+    OF_REPORT(founders),
+    OF_REPORT(endpoints),
+    OF_REPORT(is_founder),
+    OF_REPORT(later),
+    OF_REPORT(later_endpoints),
+    OF_REPORT(is_taken),
+    OF_REPORT(cluster),
+    OF_REPORT(source),
+    OF_REPORT(is_recovered),
+    OF_REPORT(has_quorum),
+    OF_REPORT(is_ready),
+    OF_REPORT(is_learner),
+    OF_REPORT(is_busy),
+    OF_REPORT(received),
+    OF_REPORT(part_bytes),
+    OF_REPORT(is_refused),
+    OF_REPORT(reason),
+    {},
 };
 
 static void pack(const struct field *fields, const void *message, struct cs_buffer *out)

@@ -18,6 +18,8 @@
 enum {
     // An order ends unless the command repeats it within this time.
     BOOTSTRAP_ORDER_MS = 5000,
+    BOOTSTRAP_RECOVERY_MS =
+        1500, // a recovery begins only while it is repeated this often
     BOOTSTRAP_PART_BYTES = 256 * 1024, // passes in that time at 0.5 Mbit/s
     BOOTSTRAP_ID_BYTES = 33,           // 32 hexadecimal digits
     BOOTSTRAP_JUMP_BYTES = 24,
@@ -48,6 +50,9 @@ struct bootstrap_report {
     char founders[BOOTSTRAP_NAMES_BYTES];
     char endpoints[PAXOS_MEMBERS_MAX * MEMBER_ADDRESS_BYTES];
     bool is_founder;
+    // Likewise the members that it knows besides those:
+    char later[BOOTSTRAP_NAMES_BYTES];
+    char later_endpoints[PAXOS_MEMBERS_MAX * MEMBER_ADDRESS_BYTES];
     // Once its cluster has started:
     char cluster[BOOTSTRAP_ID_BYTES]; // "": it has none
     char source[BOOTSTRAP_ID_BYTES];  // of the backup from which it was restored; or ""
@@ -56,6 +61,7 @@ struct bootstrap_report {
     bool is_ready;
     bool is_learner;
     // About the order:
+    bool is_taken;
     bool is_busy;             // another one is under way
     uint64_t received;        // bytes of the backup
     uint64_t part_bytes;      // the largest part that it takes

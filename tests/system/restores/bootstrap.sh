@@ -16,6 +16,7 @@ like '... with the same list' '^3 .*n1 list the nodes n1,n2,n3, but those of n3 
 down 2
 up 2
 for empty in --from --from-node; do like "an empty $empty founds nothing" '^2 .*is empty' "$(order $empty '')"; done
+like '... nor does a variable that no longer acts' '^2 .*no longer act' "$(CONSENS_RESTORE=backup order)"
 until_true 20 grep -q 'warning_begins name=bootstrap' node-0.log
 is 'the log has the reason too' 0 $?
 is 'all founders run, and still found nothing' "$(printf %032d 0)" "$(field 0 cluster_id)"
@@ -44,6 +45,7 @@ up 0 1 2
 waits 0
 is 'after the loss of all volumes, the nodes wait again' 0 $?
 like 'a damaged backup is refused' '^65 ' "$(order --from cut-short)"
+like '... and so is a directory' '^2 .*is a directory' "$(order --from .)"
 like 'a restore from a pipe lists the suspended tokens' '^0 Restored .*suspended.* web .*token confirm' "$(order --from - < <(cat backup))"
 is 'each node has the keys' "old $(md5sum <large)" "$(at 1 get key --local) $(at 2 get large --local | md5sum)"
 next=$(revision_of_write)

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/lib_orders.sh"
 is_stored() { as_root "$(url "$1")/-/status" | grep -qE '"length":([1-9][0-9]*),"durable":\1,'; }
 
-up 0 1 2
+for i in 0 1 2; do CONSENS_REALM=one start $i; done
 bootstrap_cluster
 "$consens" put early 1 >out
 lost=$(field 0 cluster_id)
@@ -15,7 +15,10 @@ down 0
 like '... nor by recover --force' 'has a quorum.*Nothing was changed' "$("$consens" recover --force --node n1 2>&1)"
 "$consens" put late 1 >out
 issued=$(revision_of_write)
-down 1 2
+CONSENS_REALM=other start 0 # its peers ignore it
+like 'a node that is cut off from a quorum is not recovered' '^3 .*n[23] reports that the cluster has a quorum' \
+    "$(order --from-node n1 --give-up n2,n3)"
+down 0 1 2
 
 up 0
 like 'silence is no ground' '^5 .*n1 waits for n2 and n3, which may have newer data' "$(order --from-node n1 --wait 4s)"
@@ -50,3 +53,20 @@ is '... and all three vote when the command returns' 3 "$("$consens" member ls |
 next=$(revision_of_write)
 below 'by default, the revision follows the clock' "$next" $((issued + 10 ** 12))
 below '... and has at most 14 digits' $((10 ** 14)) "$next"
+
+# Two members that no settings list survive three that are lost.
+reserved=("${ports[@]}")
+free_ports 2
+ports=("${reserved[@]}" "${ports[@]}")
+for i in 3 4; do
+    CONSENS_LOG_SEGMENT=40M spawn_node $i env -u CONSENS_CONFIG "$consens" server --node "n$((i + 1))" \
+        --http "127.0.0.1:${ports[i]}" --secret secret --join="$(url 1)"
+done
+until_true 60 has_warning 1 '"failures_tolerated":2'
+"$consens" put last 1 >out
+until_true 30 is_stored 3 && until_true 30 is_stored 4 && at 3 get last >out && at 4 get last >out
+wipe 0 1 2
+up 0 1 2
+like 'the command finds a survivor that joined by a URL' '^0 .*Recovered the cluster from n4' "$(order --from-node n4)"
+is '... and the other survivor joins it, keeping its files' '1 consens-data/n5/before-recovery-1' \
+    "$(at 4 get last) $(echo consens-data/n5/before-recovery-*)"

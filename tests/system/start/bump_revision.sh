@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# server/bump-revision chooses the jump of every restore and recovery. Without it, the clock does.
+# server/bump-revision, or a command's flag, chooses the jump of a restore or recovery. Without it, the clock does.
 # needs: more time (test_etcdfile_import checks a chosen jump)
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/../restores/lib.sh"
@@ -29,14 +29,14 @@ end 0 1
 
 rm -r d
 for i in 0 1 2; do CONSENS_JOIN=only begin $i; done
-bootstrap_cluster --config c.cfg --from backup
-has_jumped 'bootstrap --from takes it' 0 100000.
+bootstrap_cluster --config c.cfg --from backup --bump-revision 3000
+has_jumped 'bootstrap --from takes its flag' 0 300.
 await_disks 0
 end 0 1 2
 rm -r d/n1 d/n2
 for i in 0 1 2; do CONSENS_JOIN=only begin $i; done
 bootstrap_cluster --config c.cfg --from-node n0
-has_jumped 'bootstrap --from-node takes it, and the others join' 1 200000.
+has_jumped 'bootstrap ignores a setting that was left in' 1 '[0-9]{13,14}'
 end 0 1 2
 restore 1 backup
 restore 2 backup --bump-revision 5000

@@ -89,6 +89,9 @@ static void read_order(struct peer_facts *known, uint64_t now_ms)
     uint64_t kind = known->order_until_ms != 0 ? order->kind : 0;
     bool is_survivor =
         strcmp(order->survivor, member_index_own_name(known->settings)) == 0;
+    // The command may have learned of a quorum that this node does not hear.
+    bool is_repeated =
+        now_ms + BOOTSTRAP_ORDER_MS < known->order_until_ms + BOOTSTRAP_RECOVERY_MS;
     facts[ORDER_RESTORE] = kind == BOOTSTRAP_RESTORE;
     facts[ORDER_FOUNDS] = kind == BOOTSTRAP_FOUND || facts[ORDER_RESTORE] ||
                           (kind == 0 && facts[FILES_MARK]);
@@ -97,7 +100,7 @@ static void read_order(struct peer_facts *known, uint64_t now_ms)
                           strcmp(known->staged.text, order->source) == 0;
     // The id keeps the order from acting again, on the cluster that it has made.
     facts[ORDER_RECOVER] =
-        kind == BOOTSTRAP_RECOVER && is_survivor && facts[DISK_STARTED] &&
+        kind == BOOTSTRAP_RECOVER && is_repeated && is_survivor && facts[DISK_STARTED] &&
         strcmp(field_format_id(known->cluster_id).text, order->cluster) == 0;
     facts[ORDER_FOLLOW] = kind == BOOTSTRAP_RECOVER && !is_survivor;
 }

@@ -224,7 +224,7 @@ static const struct row TABLE[] = {
     {IF(DISK_REPLACED, SELF_FOLLOWS), REFUSE(REPLACED)},
     {IF(DISK_REPLACED, -ORDER_FOLLOW), WARN(REPLACED)},
     // A member that meets its successor serves no more. An order or server/rejoin leads it there.
-    {IF(PEERS_REPLACED, ORDER_FOLLOW), DO_SET_ASIDE},
+    {IF(PEERS_REPLACED, ORDER_FOLLOW, -PEERS_LEADER), DO_SET_ASIDE},
     {IF(PEERS_REPLACED, SET_REJOIN, -PEERS_QUORUM), WARN(REPLACED)},
     {IF(PEERS_REPLACED), DO_YIELD, WHY_REPLACED},
     // In all other meetings, only the operator knows which cluster counts.
