@@ -131,6 +131,17 @@ static void listed_members_are_not_asked(void **state)
     assert_served(hand, 0, future);
 }
 
+static void a_listed_member_that_is_silent_is_asked(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = get(hand);
+    struct endpoints_report report = listing("tcp://127.0.0.1:1", "tcp://127.0.0.1:2");
+    report.members[1].is_silent = true;
+    name_cluster(hand, 0, report);
+    name_cluster(hand, 1, SECOND_READY);
+    assert_conflict(hand, future);
+}
+
 static void the_list_of_a_node_behind_a_tunnel_proves_nothing(void **state)
 {
     struct client_hand *hand = *state;
@@ -203,6 +214,7 @@ int main(void)
         TEST(the_status_is_sent_all_the_same),
         TEST(a_conflict_ends_when_the_nodes_agree),
         TEST(listed_members_are_not_asked),
+        TEST(a_listed_member_that_is_silent_is_asked),
         TEST(the_list_of_a_node_behind_a_tunnel_proves_nothing),
         TEST(a_node_without_a_cluster_is_skipped),
         TEST(a_silent_node_delays_one_call_and_is_checked_when_it_responds),

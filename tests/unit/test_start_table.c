@@ -91,7 +91,7 @@ static bool check_founding(void)
     }
     assert_false(is[DISK_CONFIG] || is[DISK_ORDERED]);
     if (is[DISK_RESTORED]) {
-        assert_false(is[SELF_NO_CLOCK]);
+        assert_false(is[SELF_NO_CLOCK] || is[DISK_SUCCESSOR]);
         return false;
     }
     assert_false(is[SET_WAITS] || is[SET_REMOVED] || is[SET_ADOPT] || is[DISK_KEPT]);
@@ -152,6 +152,12 @@ static bool check_order(void)
     if (plan.action != DO_FOUND && plan.action != DO_RESTORE) {
         return false;
     }
+    assert_true(plan.action != DO_FOUND || !is[DISK_SUCCESSOR] || waited_ms > 0);
+    if (is[DISK_RESTORED] && !is[DISK_ORDERED]) { // by `consens snapshot restore`
+        assert_true(plan.action == DO_FOUND && is[DISK_SUCCESSOR]);
+        assert_false(is[DISK_CONFIG] || is[PEERS_SERVING]);
+        return false;
+    }
     assert_true(is[ORDER_FOUNDS] && is[SELF_FOUNDER]);
     assert_false(is[DISK_CONFIG] || is[PEERS_DATA] || is[SELF_LEARNER] ||
                  is[WAS_FAILURE]);
@@ -171,7 +177,8 @@ static void a_running_node_founds_only_what_an_order_names(void **state)
     (void)state;
     EACH(START_RUNNING, check_order, ORDER_FOUNDS, ORDER_RESTORE, ORDER_UPLOADED,
          ORDER_STAGED, DISK_CONFIG, DISK_RESTORED, DISK_ORDERED, SELF_FOUNDER, SELF_FIRST,
-         SELF_LEARNER, PEERS_DATA, PEERS_WILLING, WAS_FAILURE);
+         SELF_LEARNER, PEERS_DATA, PEERS_WILLING, WAS_FAILURE, DISK_SUCCESSOR,
+         PEERS_SERVING);
 }
 
 static bool check_waiting(void)
@@ -295,7 +302,8 @@ static bool check_two_clusters(void)
     }
     // Without a quorum it serves nobody while server/rejoin leads it to the successor.
     if (is[PEERS_QUORUM] || !is[SET_REJOIN]) {
-        assert_int_equal(plan.action, is[ORDER_FOLLOW] ? DO_SET_ASIDE : DO_YIELD);
+        assert_int_equal(plan.action,
+                         is[ORDER_FOLLOW] && !is[PEERS_LEADER] ? DO_SET_ASIDE : DO_YIELD);
         assert_int_equal(waited_ms, 0);
     }
     return true;

@@ -147,7 +147,9 @@ static const struct row TABLE[] = {
     {IF(DISK_STARTED)},
     // A successor would stop a cluster that serves, and hide its later writes (Z16).
     {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, PEERS_SERVING), WARN(RESTORE_BESIDE_LEADER)},
-    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, SELF_FIRST), DO_FOUND, .wait = CALL},
+    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, ORDER_FOUNDS), DO_FOUND,
+     WHY_ORDER_BESIDE_RESTORE, CALL},
+    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG), DO_FOUND, .wait = CALL},
     {IF(BY_COMMAND, ORDER_FOUNDS), WARN(ORDER_BESIDE_RESTORE)},
     {IF(BY_COMMAND)},
     // A Config that names a lost directory never starts. START would have come by then (C8).
