@@ -36,7 +36,7 @@ is '... and then has no remark' 1 "$(wc -l <out)"
 gives 0 "$file was not read" consens config show
 follows n3 config
 is 'the remark is not in the result' 'environment: ok, 1 node' "$(consens config check 2>out)"
-gives 4 'that default endpoint' consens get k --timeout 50ms
+gives 4 'that default endpoint' consens get k --timeout 500ms
 
 # ---- options first, and endpoints without a scheme
 node=localhost:${ports[0]}
@@ -78,7 +78,7 @@ follows 'node: n2' status
 advice() { sudo consens status "$@" --config $file | grep 'For details'; }
 like 'advice in a pipe names the cluster too' "run .sudo consens status --node n2 --config $file.$" "$(until_true 30 advice)"
 like 'JSON has the words of the node' 'run .consens status --node n2."' "$(until_true 30 advice --json)"
-kill_nine 2
+for i in 0 1 2; do kill_nine $i; done # a recovery is refused beside a quorum
 gives 0 'sudo consens snapshot restore' on_terminal sudo consens recover rescued --config consens.cfg --node n3
 follows 'cluster of one' 'recover --force'
 
