@@ -75,15 +75,17 @@ for try in $tries; do
     run 0 join.cfg d
     all_is_well 0
 
-    # Every disk is gone: JOIN forms a new cluster, and says so.
+    # Every disk is gone: nodes beyond a trial wait for consens bootstrap despite JOIN, and say so.
     for i in 0 1 2; do kill_nine $i; done
     rm -rf "$work/d" "$work"/node-*.log
     acknowledged=()
-    for i in 0 1 2; do JOIN=true serve $i; done
-    put_acknowledged 0 anew 1
+    for i in 0 1 2; do CONSENS_INSECURE=1 JOIN=true serve $i; done
     for i in 0 1 2; do
-        warns_of $i 'empty'
-        is "n$i warns that all were empty" 0 $?
+        until_true 20 warns_of $i 'has no data.*consens bootstrap'
+        is "n$i warns that it is empty" 0 $?
     done
+    is "no cluster has formed" '' "$(grep -l event=formed "$work"/node-*.log)"
+    bootstrap_cluster --config c.cfg
+    put_acknowledged 0 anew 1
     all_is_well
 done

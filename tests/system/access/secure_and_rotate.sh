@@ -104,7 +104,7 @@ for i in 0 1 2; do
     settings | grep -v 'secret\|client-secure' >m$i/etc/consens.cfg
     start $i
 done
-until_true 60 all_ready
+bootstrap_cluster --config m0/etc/consens.cfg && until_true 60 all_ready
 is "three open nodes are ready" 0 $?
 touch {acked,failed}-{http,zmq}
 set_clients http "" "${ports[@]}"

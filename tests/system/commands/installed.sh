@@ -36,7 +36,8 @@ is '... and then has no remark' 1 "$(wc -l <out)"
 gives 0 "$file was not read" consens config show
 follows n3 config
 is 'the remark is not in the result' 'environment: ok, 1 node' "$(consens config check 2>out)"
-gives 4 'that default endpoint' consens get k --timeout 500ms
+gives 1 not_found consens get k # the installed cluster responds
+gives 4 'that default endpoint' env CONSENS_SYSCONFDIR="$work/none" consens get k --timeout 500ms
 
 # ---- options first, and endpoints without a scheme
 node=localhost:${ports[0]}
