@@ -17,6 +17,8 @@ SETTINGS = {
     'rejoin': {'CONSENS_REJOIN': '1'},
 }
 ORDERED = {'restore': 'from-backup', 'recover': 'from-node'}
+# A node that runs as etcd takes no order, so it keeps the setting of 0.6.0, which no longer acts.
+FORGOTTEN = {'restore': {'CONSENS_RESTORE': BACKUP}, 'recover': {'CONSENS_RECOVER': f'n0:{"1" * 32}'}}
 OFFLINE = {'force': ['recover', '--force'], 'snapshot-restore': ['snapshot', 'restore', BACKUP]}
 COMMANDS = [*SETTINGS, *ORDERED, 'adopt', 'other-start', 'read', *OFFLINE, 'again']
 # A procedure, a name that selects its first such directory, and the commands that run on that.
@@ -94,7 +96,7 @@ def act(bench, state, command):
     if command in SETTINGS:
         return serve(bench, own, SETTINGS[command])
     if command in ORDERED:
-        return serve(bench, own, WAITS, ORDERED[command])
+        return serve(bench, own, FORGOTTEN[command]) if own[0] == 'etcd' else serve(bench, own, WAITS, ORDERED[command])
     return serve(bench, [*own, '--adopt'] if command == 'adopt' else other, {})
 
 
