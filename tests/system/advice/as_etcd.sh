@@ -202,6 +202,18 @@ case_a_survivor_is_forced_by_the_command() {
     has_all 0 1 2
 }
 
+case_the_command_meets_a_member() {
+    cluster 0 1 2
+    lose 0
+    end 1
+    prints 'another member runs, and may have a quorum: stop all members first' at 1 recover --force
+    end 2
+    prints 'Start this member as before' at 1 recover --force
+    begin 1
+    add 1 0 2
+    has_all 0 1 2
+}
+
 case_the_manual_restores_a_snapshot() {
     local i
     cluster 0 1 2

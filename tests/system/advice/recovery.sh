@@ -64,14 +64,14 @@ meet_a_newer_log() {
     begin_waiting 1 2
     sees 0 'Check that the volume is mounted on n1, n2. If the missing data is permanently lost' \
         'run consens bootstrap --from-node NAME for a node that has data (n0)'
-    prints 'Check that its volume is mounted, or name another node' bootstrap --from-node n1
+    prints 'n1 has no data to recover. Nothing was changed' bootstrap --from-node n1
     waits_for 'the log of n3 is newer' --from-node n0
 }
 
 case_by_the_command() {
     meet_a_newer_log
     says 'Recover from there instead'
-    prints 'Recovered the cluster from n3' bootstrap --from-node n3 --endpoints "$(url 0),$(url 3)"
+    prints 'Recovered the cluster from n3' bootstrap --from-node n3
     sees 0 'may hold writes that the new one lacks; consens recover reads them. Delete them once'
     prints 'written to' consens recover kept --data d/n0/before-recovery-1
     rm -r d/n[03]/before-recovery-1
@@ -112,9 +112,9 @@ case_the_cluster_has_a_quorum() {
     cluster 0 1 2
     end 2
     ack 0 later
-    prints 'To repair this node, replace it' at 2 recover --force
+    prints 'To repair only this node, replace it' at 2 recover --force
     move_aside 2
-    prints 'Start a lost node with an empty directory, and it joins' bootstrap --from-node n0
+    prints 'start a lost one with an empty directory' bootstrap --from-node n0
     begin_waiting 2
     has_all 0 1 2
 }

@@ -18,6 +18,7 @@ case_one_restored_node_returns() {
     begin 0 --join="$(url 1)"
     exits 0 'holds a restored backup' 'join it with an empty directory'
     begin 0
+    sees 0 'A restore would stop that cluster, and lose its later writes' 'To repair only this member, move d/n0 aside'
     sees 0 'To rejoin that cluster, start n0 with --join on an empty directory'
     sees 1 'To keep this cluster, start n0 with --join on an empty directory'
     move_aside 0
@@ -32,6 +33,7 @@ case_the_others_are_restored_too() {
     sees 1 'To give up later writes, restore the other nodes too'
     sees 0 'stop n1, n2, move the data aside and restore there'
     admits 'To give up later writes' later
+    sees 0 'To give up those writes, stop all other members'
     restore 1 2
     begin 1 2
     has_all 0 1 2
