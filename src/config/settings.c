@@ -597,14 +597,6 @@ int settings_load(const struct settings_source *source,
     return 0;
 }
 
-enum settings_security settings_security(const struct settings *settings)
-{
-    if (settings->secret[0] == '\0') {
-        return SETTINGS_OPEN;
-    }
-    return settings->is_insecure ? SETTINGS_MIXED : SETTINGS_SECURE;
-}
-
 const char *settings_durability_word(uint32_t durability)
 {
     return durability == SETTINGS_INTERVAL ? "interval"

@@ -180,7 +180,13 @@ void settings_warn_of_unknown(const struct settings_source *source);
 /* Warns if limits/history keeps the history smaller than a retention would let it grow. */
 void settings_warn_of_fixed_history(const struct settings *settings);
 
-enum settings_security settings_security(const struct settings *settings);
+static inline enum settings_security settings_security(const struct settings *settings)
+{
+    if (settings->secret[0] == '\0') {
+        return SETTINGS_OPEN;
+    }
+    return settings->is_insecure ? SETTINGS_MIXED : SETTINGS_SECURE;
+}
 
 /* "interval" or "none"; NULL: sync. */
 const char *settings_durability_word(uint32_t durability);

@@ -41,6 +41,7 @@ start 1
 start 2
 for page in 4096 16384 65536; do
     QEMU_PAGESIZE=$page consens=$arm start 0
+    [ $page != 4096 ] || bootstrap_cluster
     passes "pages of $page: the cluster is ready" until_true 60 all_ready
     [ "$failed" = 0 ] || exit
     for leader in 0 1; do
