@@ -94,8 +94,8 @@
  *
  * Endpoints of several clusters
  *
- * Before its first request, and before it moves to another cluster, the client compares the clusters
- * of its endpoints. While two respond, all requests but `status` end with TWO_CLUSTERS.
+ * Before its first request, and before it moves to another cluster, the client compares its
+ * endpoints' clusters. While two respond, all requests but `status` end with TWO_CLUSTERS.
  *
  * A new cluster at the same address
  *

@@ -16,7 +16,7 @@ struct calls {
     struct consens_client *client;
     struct links links;
     struct discovery discovery;
-    struct survey survey;
+    struct link_survey survey;
     struct tries tries;
     struct future_queue active;    // by call.links, the oldest first
     struct future_queue completed; // by call.links: not yet published

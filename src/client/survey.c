@@ -22,7 +22,7 @@ static uint64_t cluster_of(const struct link *link)
     return link->state == LINK_READY ? link->report.identity.cluster : 0;
 }
 
-static bool is_fresh(const struct survey *survey, const struct link *link)
+static bool is_fresh(const struct link_survey *survey, const struct link *link)
 {
     const struct link_identity *identity = &link->report.identity;
     return link->state == LINK_READY && identity->has_responded &&
@@ -41,8 +41,10 @@ struct tally {       // of the given addresses
 };
 
 /* Returns when the outstanding step began, or 0 if the link has failed. */
-static uint64_t
-ask(const struct survey *survey, struct links *links, uint32_t index, uint64_t now_ms)
+static uint64_t ask(const struct link_survey *survey,
+                    struct links *links,
+                    uint32_t index,
+                    uint64_t now_ms)
 {
     struct link *link = &links->items[index];
     const struct link_identity *identity = &link->report.identity;
@@ -77,7 +79,7 @@ is_twin(const struct links *links, const struct host_name *name, const struct li
     return false;
 }
 
-static void count_link(const struct survey *survey,
+static void count_link(const struct link_survey *survey,
                        struct links *links,
                        const struct host_name *name,
                        uint32_t index,
@@ -107,7 +109,7 @@ static void count_link(const struct survey *survey,
 }
 
 /* Asks the nodes that may be of another cluster than `chosen`. Returns until when to wait. */
-static uint64_t ask_all(const struct survey *survey,
+static uint64_t ask_all(const struct link_survey *survey,
                         struct links *links,
                         uint32_t chosen,
                         uint64_t failover_ms,
@@ -143,7 +145,7 @@ void survey_ask_late(struct links *links, uint64_t now_ms)
     }
 }
 
-void survey_note_response(struct survey *survey,
+void survey_note_response(struct link_survey *survey,
                           struct links *links,
                           uint32_t index,
                           uint64_t now_ms)
@@ -170,14 +172,14 @@ static bool yields(const struct link *link, const struct link *best)
            rank_of(link) < rank_of(best);
 }
 
-static bool has_vote(const struct survey *survey, const struct link *link)
+static bool has_vote(const struct link_survey *survey, const struct link *link)
 {
     return is_fresh(survey, link) && cluster_of(link) != 0;
 }
 
 /* The link whose cluster is meant, unless there is a conflict. */
 static uint32_t
-find_best(const struct survey *survey, const struct links *links, uint32_t chosen)
+find_best(const struct link_survey *survey, const struct links *links, uint32_t chosen)
 {
     uint32_t best = chosen;
     for (uint32_t i = 0; i < links->given_count; i++) {
@@ -191,8 +193,9 @@ find_best(const struct survey *survey, const struct links *links, uint32_t chose
 }
 
 /* Sets `conflict` if a node of another cluster does not yield to `best`. */
-static bool
-find_conflict(struct survey *survey, const struct links *links, const struct link *best)
+static bool find_conflict(struct link_survey *survey,
+                          const struct links *links,
+                          const struct link *best)
 {
     for (uint32_t i = 0; i < links->given_count; i++) {
         const struct link *link = &links->items[i];
@@ -213,7 +216,7 @@ find_conflict(struct survey *survey, const struct links *links, const struct lin
     return false;
 }
 
-enum survey_verdict survey_check(struct survey *survey,
+enum survey_verdict survey_check(struct link_survey *survey,
                                  struct links *links,
                                  uint32_t index,
                                  uint64_t failover_ms,

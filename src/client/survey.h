@@ -16,7 +16,7 @@
 
 #include "client/links.h"
 
-struct survey {               // begins as all zeros
+struct link_survey {          // begins as all zeros
     uint64_t cluster;         // calls may use it without a survey; 0: none
     uint64_t started_ms;      // of the running survey; 0: none runs
     uint64_t failures_before; // the links' failure_count at that time
@@ -31,14 +31,14 @@ enum survey_verdict {
 };
 
 /* Decides whether a call may use the link that links_choose() has found. May lower *again_ms. */
-enum survey_verdict survey_check(struct survey *survey,
+enum survey_verdict survey_check(struct link_survey *survey,
                                  struct links *links,
                                  uint32_t index,
                                  uint64_t failover_ms,
                                  uint64_t now_ms,
                                  uint64_t *again_ms);
 /* Call it when a link's node has responded to `endpoints`, after discovery_receive(). */
-void survey_note_response(struct survey *survey,
+void survey_note_response(struct link_survey *survey,
                           struct links *links,
                           uint32_t index,
                           uint64_t now_ms);

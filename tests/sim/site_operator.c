@@ -499,7 +499,7 @@ static void drill(struct site *site, struct site_server *original)
     sim_disk_move(copy->machine->disk);
     site_list_nodes(site, copy);
     site->is_drill_heard = chance(site, 400);
-    if (site->is_drill_heard) { // the others try its address while the member is silent (Z9)
+    if (site->is_drill_heard) { // the others try it while the member is silent (Z9)
         stop(site, original);
         site_restart(site, copy);
         site_pass(site, random_between(&site->random, 5 * SECOND, 10 * SECOND));
@@ -534,10 +534,11 @@ static void act(struct site *site)
     // clang-format off
     static void (*const CHOICES[])(struct site *, struct site_server *) = {
         heal, heal, heal, heal, site_remedy, site_remedy, tidy_up, cut_off, strike,
-        strike, site_restart, lose_disk, lose_all, join, join, remove_member, remove_member,
-        move, save_backup, restore, restore, recover_by_force, recover_by_force,
-        recover_by_order, recover_by_order, recover_by_order, recover_by_order, rebuild,
-        rebuild, rebuild, order_blindly, order_blindly, drill, drill, recover_after_outage,
+        strike, site_restart, lose_disk, lose_all, join, join, remove_member,
+        remove_member, move, save_backup, restore, restore, recover_by_force,
+        recover_by_force, recover_by_order, recover_by_order, recover_by_order,
+        recover_by_order, rebuild, rebuild, rebuild, order_blindly, order_blindly, drill,
+        drill, recover_after_outage,
     };
     // clang-format on
     struct site_server *server = draw_server(site);

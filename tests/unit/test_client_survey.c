@@ -19,7 +19,7 @@ static int open_unasked(void **state)
 {
     (void)client_hand_open(state);
     struct client_hand *hand = *state;
-    hand->calls->survey = (struct survey){};
+    hand->calls->survey = (struct link_survey){};
     for (uint32_t node = 0; node < CLIENT_HAND_NODES; node++) {
         hand->calls->links.items[node].report = (struct link_report){};
         hand->calls->links.items[node].since_ms = UINT64_MAX / 2; // keeps its precedence

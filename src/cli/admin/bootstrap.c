@@ -461,15 +461,15 @@ static void print_result(struct bootstrap *job)
                          : "The cluster %s exists already. Nothing was changed\n",
                      cluster);
     } else if (order->kind == BOOTSTRAP_RECOVER && job->has_acted) {
-        terminal_say(
-            stdout,
-            "Recovered the cluster from %s, as %s. Writes that only the lost nodes had are lost\n",
-            order->survivor, cluster);
+        terminal_say(stdout,
+                     "Recovered the cluster from %s, as %s. "
+                     "Writes that only the lost nodes had are lost\n",
+                     order->survivor, cluster);
     } else if (order->kind == BOOTSTRAP_RECOVER) {
-        terminal_say(
-            stdout,
-            "The cluster %s was recovered from %s earlier, and has a quorum. It was not recovered again\n",
-            cluster, order->survivor);
+        terminal_say(stdout,
+                     "The cluster %s was recovered from %s earlier, and has a quorum. "
+                     "It was not recovered again\n",
+                     cluster, order->survivor);
     } else if (job->has_acted) {
         terminal_say(stdout, "Restored the backup as the cluster %s\n", cluster);
         (void)fputs(job->advice, stdout);
@@ -510,7 +510,8 @@ static bool read_order(const struct given *given,
                         environment_read("CONSENS_RECOVER", text) != NULL;
     const char *mistake =
         expects_data && order->kind == BOOTSTRAP_FOUND
-            ? "CONSENS_RESTORE and CONSENS_RECOVER no longer act. Give --from or --from-node, or unset them to found an empty cluster"
+            ? "CONSENS_RESTORE and CONSENS_RECOVER no longer act. "
+              "Give --from or --from-node, or unset them to found an empty cluster"
         : given->backup != NULL && given->survivor != NULL
             ? "give either --from or --from-node"
         : given->backup != NULL && given->backup[0] == '\0' ? "--from is empty"

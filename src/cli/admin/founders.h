@@ -49,8 +49,8 @@ static inline bool founder_responds(const struct founder *node)
  */
 int founders_exchange(struct founders *founders, uint64_t now_ms);
 /*
- * Ends the questions. An order to found or restore goes to the first founder, and to the others once
- * that one has taken it, so that two commands cannot block each other.
+ * Ends the questions. An order to found or restore goes to the first founder, and to the others
+ * once that one has taken it, so that two commands cannot block each other.
  */
 void founders_give_order(struct founders *founders);
 /* NULL: no node of that name has responded. */
@@ -58,8 +58,9 @@ struct founder *founders_find(struct founders *founders, const char *name);
 void founders_close(struct founders *founders);
 
 /*
- * For a stopped node with these settings: false if its cluster may have a quorum. Either a node reports
- * that, or a member dials this node, and none reports. It takes 300 ms, or up to 5 s if one dials.
+ * For a stopped node with these settings: false if its cluster may have a quorum. Either a node
+ * reports that, or a member dials this node, and none reports. It takes 300 ms, or up to 5 s if one
+ * dials.
  */
 bool founders_check_no_quorum(const struct target_options *options,
                               const struct settings *settings,

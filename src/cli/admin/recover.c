@@ -471,9 +471,9 @@ static int check_no_quorum(const struct recovery *recovery,
     if (founders_check_no_quorum(&options, &settings, cluster.text, out_error)) {
         return CLI_OK;
     }
-    error_add(
-        out_error,
-        ". Nothing was changed. To repair only this node, replace it (members.md). For a drill on a copy, use other addresses");
+    error_add(out_error,
+              ". Nothing was changed. To repair only this node, replace it (members.md). "
+              "For a drill on a copy, use other addresses");
     return CLI_CONFLICT;
 }
 

@@ -19,7 +19,7 @@
 
 // The commands that messages advise for the same cluster.
 #define ADVISED                                                                          \
-    "consens @(ls|member|status|token confirm|token ls|token rm|token root|top|whoami)[ \"`]*"
+    "consens @(ls|member|status|token @(confirm|ls|rm|root)|top|whoami)[ \"`]*"
 #define DESCRIPTOR "/@(dev/stdin|dev/fd/*|proc/self/fd/*)"
 
 enum { WORDS_BYTES = 128 * 1024 }; // holds all options with the longest paths, escaped

@@ -57,7 +57,7 @@ static bool names_nodes(const struct sources *sources)
            environment_read("CONSENS_HTTP", text) != NULL;
 }
 
-/* A dangling link or a closed directory may hide a cluster's file, so only a missing name counts. */
+/* A dangling link or a closed directory may hide the file, so only a missing name counts. */
 bool sources_add_system_file(struct sources *sources, struct error *out_error)
 {
     char text[ENVIRONMENT_TEXT_BYTES];

@@ -301,7 +301,7 @@ static void ask(const struct endpoint *endpoint,
 
 /*
  * Refuses a name whose later addresses lead to another cluster than the one at `reached`, because
- * name servers vary the order. Addresses of the other IP version lead to the same nodes, or nowhere.
+ * name servers vary the order. Those of the other IP version lead to the same nodes, or nowhere.
  */
 static void compare_later(const struct endpoint *endpoint,
                           const struct host *resolved,

@@ -6,7 +6,7 @@
  * with a revision jump.
  */
 
-/* True if the voters that were not adopted are a quorum, so that this log lacks no decided entry. */
+/* True if the voters that were not adopted are a quorum, so this log lacks no decided entry. */
 static bool has_intact_quorum(const struct paxos_core *core)
 {
     uint32_t promised = 1u << core->settings.member_index;

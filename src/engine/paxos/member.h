@@ -31,8 +31,8 @@ static inline bool id_is_none(struct paxos_id id)
     return id.high == 0 && id.low == 0;
 }
 
-// An empty directory that waits for an order shows this in place of a cluster id (C11). It has the mark
-// of an origin (engine/replica/origin.h).
+// An empty directory that waits for an order shows this in place of a cluster id (C11). It has the
+// mark of an origin (engine/replica/origin.h).
 #define PAXOS_ORIGIN_AWAITED ((struct paxos_id){.low = (uint64_t)0x6f726967 << 32})
 
 static inline bool id_is_awaited(struct paxos_id id)

@@ -64,11 +64,10 @@ struct replica_settings {
     const char *takeover_advice;  // why that waits, or ""; the node keeps it current
     struct rejoin rejoin;         // the replica updates its copy
     bool expects_returning; // server/rejoin: former members may start on old volumes
-    bool
-        awaits_bootstrap; // it began without data, and founds nothing by itself; for messages only
-    bool is_unlisted;  // the list of founders omits this node; for messages only
-    bool needs_entry;  // it was started as etcd (Z15)
-    bool never_founds; // ... with the state `existing`
+    bool awaits_bootstrap;  // it began empty, and waits for an order; for messages only
+    bool is_unlisted;       // the list of founders omits this node; for messages only
+    bool needs_entry;       // it was started as etcd (Z15)
+    bool never_founds;      // ... with the state `existing`
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);

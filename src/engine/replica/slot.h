@@ -33,7 +33,7 @@ struct slot_run {
     struct response response;
 };
 
-/* Raises the level or the revision if the slot does, and removes the keys that have expired (K1). */
+/* Raises the level or the revision if the slot does, and removes expired keys (K1). */
 void slot_begin(struct slot_run *run,
                 struct kv *kv,
                 const struct paxos_entry *entry,

@@ -233,8 +233,9 @@ bool last_directory_has_data(const struct settings *settings, struct error *out_
         strcmp(slash + 1, settings->nodes[settings->node_index].name) == 0;
     (void)error_set(
         out_advice,
-        "the last node at this address has its data in %s. To serve that, pass --data %.*s. "
-        "For an empty store, which keeps that data, use another port or a clearly different --data, or delete the note %s",
+        "the last node at this address has its data in %s. To serve that, pass "
+        "--data %.*s. For an empty store, which keeps that data, use another port or a "
+        "clearly different --data, or delete the note %s",
         last, (int)(is_named ? (size_t)(slash - last) : strlen(last)), last,
         note.path.text);
     return true;

@@ -6,8 +6,8 @@
  * for an order, and `consens dev` and `consens etcd` are orders, so none of those keeps a note.
  *
  * The note is the file consens/last-directory/HOST:PORT in $XDG_STATE_HOME, by default
- * ~/.local/state. It holds an absolute path and a newline. A node that cannot read or write it starts
- * all the same.
+ * ~/.local/state. It holds an absolute path and a newline. A node that cannot read or write it
+ * starts all the same.
  *
  * Thread: any. Both functions wait for the disk.
  */
@@ -18,8 +18,8 @@
 #include "config/settings.h"
 
 /*
- * True if the node's own directory holds no writes and may be a mistake, whereas the last one at its
- * address holds some, and is not in use. `out_advice` then names that one, and the ways on.
+ * True if the node's own directory holds no writes and may be a mistake, whereas the last one at
+ * its address holds some, and is not in use. `out_advice` then names that one, and the ways on.
  */
 bool last_directory_has_data(const struct settings *settings, struct error *out_advice);
 

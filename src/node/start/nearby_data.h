@@ -1,6 +1,6 @@
 /*
- * nearby_data.h - recognizes data that a node was probably meant to serve: etcd's, or that of a node
- * in another layout.
+ * nearby_data.h - recognizes data that a node was probably meant to serve: etcd's, or that of a
+ * node in another layout.
  *
  * Thread: any. All functions wait for the disk.
  */

@@ -1,5 +1,5 @@
 /*
- * order.h - a node's side of `consens bootstrap` (C11): takes the order and its backup, and reports.
+ * order.h - a node's side of `consens bootstrap` (C11): takes an order and its backup, and reports.
  *
  * The order only becomes facts of the table in decision/, which decides whether it acts. It lives
  * in memory, and ends BOOTSTRAP_ORDER_MS after the command's last request.
@@ -19,7 +19,7 @@ enum cs_status order_receive(struct engine *engine,
                              struct cs_buffer *out_report);
 /* Deletes an uploaded backup that no order needs. */
 void order_drop_upload(struct engine *engine);
-/* While the log is closed: replaces the files by the uploaded backup. A failure goes to the report. */
+/* While the log is closed: replaces the files by the upload. A failure goes to the report. */
 void order_restore(struct engine *engine);
 
 /* The file `bootstrap` in server/data, which is an order to found an empty cluster. */

@@ -155,7 +155,7 @@ static int convert(const struct settings *settings,
                                            restore_source_of(backup), false};
         kv_suspend_tokens(backup->kv);
         restore_prepare(backup->kv, &backup->head, order->word, jump);
-        // 0.10.0 restores the same file without suspending its tokens, and must not meet this state.
+        // 0.10.0 restores the same file without suspending its tokens, and must stay apart.
         backup->head.cluster_id.low ^= backup->head.level >= LEVEL_SUSPENDED_TOKENS;
     }
     return code;

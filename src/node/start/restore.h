@@ -19,8 +19,7 @@ struct restore_order { // only directories with the same word and jump form a cl
     const char *word;
     bool has_jump; // otherwise server/bump-revision or the clock decides it
     uint64_t jump;
-    bool
-        is_by_clock; // without a jump, the setting does not count: it may have been left in
+    bool is_by_clock; // server/bump-revision does not count: it may have been left in
     uint64_t wall_us; // Unix time
     struct progress_bar *progress;
 };

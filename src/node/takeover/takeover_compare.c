@@ -137,7 +137,7 @@ static bool check_record(struct comparison *run, const struct state_record *reco
     return true;
 }
 
-/* No replay changes users or roles, so the own ones are committed. `auth enable` has no revision. */
+/* No replay changes users or roles, so ours are committed. `auth enable` has no revision. */
 static bool has_same_accounts(const struct comparison *run)
 {
     uint64_t own_revision = kv_auth_revision(run->own);

@@ -20,7 +20,8 @@ struct field {
 // clang-format off
 #define FIELD(owner, name)                                                               \
     {#name, offsetof(struct owner, name), sizeof (struct owner){}.name,                  \
-     _Generic((struct owner){}.name, char *: TYPE_TEXT, bool: TYPE_FLAG, uint64_t: TYPE_NUMBER)}
+     _Generic((struct owner){}.name,                                                     \
+              char *: TYPE_TEXT, bool: TYPE_FLAG, uint64_t: TYPE_NUMBER)}
 // clang-format on
 #define OF_ORDER(name)  FIELD(bootstrap_order, name)
 #define OF_REPORT(name) FIELD(bootstrap_report, name)
@@ -88,7 +89,8 @@ static bool unpack_field(const struct field *field, const json_t *value, void *a
         return json_is_integer(value) && json_integer_value(value) >= 0;
     }
     const struct cs_view text = in_json_view(value);
-    if (!json_is_string(value) || text.bytes >= field->bytes) {
+    if (!json_is_string(value) || text.bytes >= field->bytes ||
+        strlen(json_string_value(value)) != text.bytes) {
         return false;
     }
     (void)store_view(at, text);

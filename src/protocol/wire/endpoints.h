@@ -15,8 +15,7 @@ struct member_ports {      // tcp://host:port; empty: it has none, or it is not 
     struct cs_view client; // the client port
     struct cs_view secure; // a further one for clients with a token
     struct cs_view inner;  // `client` within the nodes' own network, if that differs
-    bool
-        is_silent; // it does not respond to this node, so another cluster may have its address
+    bool is_silent;        // to this node, so another cluster may have its address
 };
 
 struct endpoints_report { // views are borrowed

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The advice for a node that cannot join, or that would begin empty, keeps every write.
-# needs: more time; quicker: members/join.sh, test_rejoin.c
+# needs: more time; quicker: members/join.sh, test_start_table.c
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 

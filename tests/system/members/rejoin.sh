@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # server/rejoin (Z14): a cluster shrinks and grows again on the old data directories.
 # FAULTS=all adds a cluster of one that is lost, replaced and restored.
-# needs: more time; quicker: test_rejoin.c and `sim --starts`
+# needs: more time; quicker: test_start_table.c and `sim --starts`
 . "$(dirname "$0")/../lib.sh"
 free_ports 5
 cd "$work" || exit 1

@@ -433,11 +433,11 @@ static void add_recovery_steps(const struct replica *replica,
     if (replica_settings_of(replica)->needs_entry) { // it runs as etcd
         error_add(
             out,
-            ". If the missing data is permanently lost, restart a node that has data with force-new-cluster");
+            ". If the missing data is permanently lost, restart a node that has data "
+            "with force-new-cluster");
     } else {
-        error_add(
-            out,
-            ". If the missing data is permanently lost, run consens bootstrap --from-node NAME for a node that has data");
+        error_add(out, ". If the missing data is permanently lost, run consens bootstrap "
+                       "--from-node NAME for a node that has data");
     }
     advice_add_members(replica, " (", survivors, ")", out);
 }

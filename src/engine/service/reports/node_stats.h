@@ -22,8 +22,8 @@ enum node_stats_warning {
     NODE_STATS_WARNING_ALONE,       // a cluster of one has peers in its settings
     NODE_STATS_WARNING_REALM,       // a node of another realm has called
     NODE_STATS_WARNING_CLUSTERS,    // another one runs
-    NODE_STATS_WARNING_BOOTSTRAP, // the node waits for a cluster, or an order for the node
-    NODE_STATS_WARNING_RECOVER,   // force-new-cluster is set, or a removed setting
+    NODE_STATS_WARNING_BOOTSTRAP,   // the node or an order waits
+    NODE_STATS_WARNING_RECOVER,     // force-new-cluster is set, or a removed setting
     // it is too small; the service adds this one (history_misses.h)
     NODE_STATS_WARNING_HISTORY,
     NODE_STATS_WARNING_FILES, // clients use nearly all open files

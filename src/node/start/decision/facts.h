@@ -14,7 +14,7 @@ enum start_fact {
     SET_ETCD,      // the node was started as etcd
     SET_JOIN,      // server/join in any form, or initial-cluster-state=existing
     SET_URL,       // ... with a URL
-    SET_WAITS,     // it has a secret, `insecure` or join = only, so it founds nothing by itself
+    SET_WAITS,     // a secret, `insecure` or join = only: it founds nothing by itself
     SET_REJOIN,
     SET_ADOPT,
     SET_FORCE,     // etcd's force-new-cluster
@@ -100,7 +100,7 @@ enum start_fact {
     PEERS_FORK,       // a copy of the only voter replies, and has dropped this node
     PEERS_CALL,       // another cluster has a member of this node's name
     PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
-    PEERS_SERVING,    // another cluster with a leader has lately had a member of this name
+    PEERS_SERVING,    // another cluster with a leader lately had a member of this name
     PEERS_DATA,       // a node with the data of a cluster is heard
     PEERS_WILLING,    // all other founders are empty, or have restored the same backup
     PEERS_VOID,       // all respond without START, and one has another directory now

@@ -251,7 +251,7 @@ static void hear_clusters(struct peer_facts *known,
 
 /*
  * Before the cluster has started: finds out whether all founders can take an order, whether a node
- * has data that a new cluster must not replace, and whether the Config names a directory that is gone.
+ * has data that a new cluster must not replace, and whether the Config names a lost directory.
  */
 static void hear_founders(struct peer_facts *known,
                           const struct replica *replica,

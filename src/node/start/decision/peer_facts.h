@@ -53,7 +53,7 @@ bool peer_facts_has_other_order(const struct peer_facts *known,
 void peer_facts_take_order(struct peer_facts *known,
                            const struct bootstrap_order *order,
                            uint64_t now_ms);
-/* When a run begins to serve: a replacement of the files may have taken longer than an order lasts. */
+/* When a run begins to serve: replacing the files may have taken longer than an order lasts. */
 void peer_facts_resume_order(struct peer_facts *known, uint64_t now_ms);
 
 struct survivor_log {

@@ -159,8 +159,8 @@ static const struct {
     "{directory} aside, and {join}"},
 [WHY_EMPTY_ADOPTS] = {.text =
     "the data directory {directory} is empty, so there is nothing to adopt, and no "
-    "cluster forms. Put the copy there and restart the node. If there is no copy, restart "
-    "it without --adopt"},
+    "cluster forms. Put the copy there and restart the node. If there is no copy, "
+    "restart it without --adopt"},
 [WHY_EMPTY_BESIDE_KEPT] = {.text =
     "this node waits to join a cluster, and founds none, because {directory}/{kept} "
     "holds its earlier data. consens recover FILE saves that. To begin empty, move it "
@@ -168,8 +168,8 @@ static const struct {
 [WHY_EMPTY_WAITS] = {.text =
     "{node} has no data in {directory}, and waits for a cluster. If it had data, check "
     "that its volume is mounted and that the path is right. If other members have the "
-    "data, it joins them by itself. Only if none has: run consens bootstrap once to found "
-    "an empty cluster, or consens bootstrap --from BACKUP to restore one"},
+    "data, it joins them by itself. Only if none has: run consens bootstrap once to "
+    "found an empty cluster, or consens bootstrap --from BACKUP to restore one"},
 [WHY_NO_CLOCK] = {ENGINE_EXIT_PORT_BUSY,
     START_NO_CLOCK ", and start the node again"},
 [WHY_REMOVED_SETTING] = {ENGINE_EXIT_SETTINGS,

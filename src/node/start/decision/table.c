@@ -146,7 +146,8 @@ static const struct row TABLE[] = {
 {.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order found a cluster? (C11)
     {IF(DISK_STARTED)},
     // A successor would stop a cluster that serves, and hide its later writes (Z16).
-    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, PEERS_SERVING), WARN(RESTORE_BESIDE_LEADER)},
+    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, PEERS_SERVING),
+     WARN(RESTORE_BESIDE_LEADER)},
     {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, ORDER_FOUNDS), DO_FOUND,
      WHY_ORDER_BESIDE_RESTORE, CALL},
     {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG), DO_FOUND, .wait = CALL},
@@ -177,7 +178,7 @@ static const struct row TABLE[] = {
     {IF(DISK_SUCCESSOR), DO_FOUND, .wait = CALL},
     {ELSE, DO_FOUND},
 
-{.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order recover from this node? (Z13)
+{.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order recover from it? (Z13)
     {IF(-ORDER_RECOVER)},
     {IF(-DISK_LOG), WARN(RECOVER_NO_DATA)},
     // Beside a quorum or a successor, a recovery would make a second cluster.
@@ -273,7 +274,8 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING}, // Does a single node that was dialed found its cluster? (Z17)
     // The caller may have been a stranger, so the node tries again once it has listened.
-    {IF(PORT_DIALED, -DISK_CONFIG, -DISK_RESTORED), DO_RESTART, .wait = LISTEN}, // a member's call halts it
+    // A member's call halts it meanwhile.
+    {IF(PORT_DIALED, -DISK_CONFIG, -DISK_RESTORED), DO_RESTART, .wait = LISTEN},
 
 {.phase = START_RUNNING}, // Does it rejoin? (Z14)
     // It has no log and no vote yet, so the cluster does not notice the restart.
