@@ -191,9 +191,18 @@ static bool is_misspelled(const char *given, const char *meant)
            name_distance(given, meant) <= TYPOS_MAX;
 }
 
+/* True if `last` is the directory of a node of another name in the same server/data. */
+static bool is_renamed(const struct settings *settings, const char *last)
+{
+    struct path sibling;
+    return strcmp(settings->data, settings->data_directory) != 0 &&
+           join(settings->data, "", strrchr(last, '/'), &sibling) &&
+           nearby_data_is_same(sibling.text, last);
+}
+
 /*
- * True for the default path, the same relative path in another working directory, and a misspelled
- * one. Any other path says that the user wants another store.
+ * True for the default path, the same relative path in another working directory, a misspelled one,
+ * and a renamed node. Any other path says that the user wants another store.
  */
 static bool may_be_mistake(const struct settings *settings, const char *last)
 {
@@ -201,6 +210,7 @@ static bool may_be_mistake(const struct settings *settings, const char *last)
     const char *end = last + minus(strlen(last), strlen(relative));
     struct path own;
     return text_begins(settings->data, SETTINGS_DATA_DEFAULT) ||
+           is_renamed(settings, last) ||
            (end > last && end[-1] == '/' && strcmp(end, relative) == 0) ||
            (make_absolute(settings->data_directory, &own) &&
             is_misspelled(own.text, last));
@@ -231,13 +241,18 @@ bool last_directory_has_data(const struct settings *settings, struct error *out_
     const char *slash = strrchr(last, '/');
     const bool is_named =
         strcmp(slash + 1, settings->nodes[settings->node_index].name) == 0;
-    (void)error_set(
-        out_advice,
-        "the last node at this address has its data in %s. To serve that, pass "
-        "--data %.*s. For an empty store, which keeps that data, use another port or a "
-        "clearly different --data, or delete the note %s",
-        last, (int)(is_named ? (size_t)(slash - last) : strlen(last)), last,
-        note.path.text);
+    (void)error_set(out_advice, "the last node at this address has its data in %s. ",
+                    last);
+    if (is_renamed(settings, last)) {
+        error_add(out_advice, "To serve that, call this node %s again", slash + 1);
+    } else {
+        error_add(out_advice, "To serve that, pass --data %.*s",
+                  (int)(is_named ? (size_t)(slash - last) : strlen(last)), last);
+    }
+    error_add(out_advice,
+              ". For an empty store, which keeps that data, use another port or a "
+              "clearly different --data, or delete the note %s",
+              note.path.text);
     return true;
 }
 

@@ -136,13 +136,13 @@ case_a_new_node_has_the_name_of_a_member() {
 }
 
 case_a_single_node_is_renamed_in_its_file() {
-    roots[0]=./consens-data # the default
     cluster 0
     end 0
     names[0]=renamed
     list 0
     begin 0
-    exits 0 'would serve an empty store' "the last node at this address has its data in $work/consens-data/n0"
+    exits 0 'would serve an empty store' "the last node at this address has its data in $work/d/n0" \
+        'call this node n0 again'
     names[0]=n0
     list 0
     begin 0
