@@ -151,7 +151,7 @@ static void serve_cluster(struct service *service, const struct requester *from)
     struct cs_buffer report = {0};
     cluster_write_report(service->replica, from->identity.visibility,
                          etcd_admission_serves(&service->etcd_admission), &report);
-    responder_send_public(&service->responder, from, view_of_buffer(&report));
+    responder_send_public(&service->responder, from, CS_OK, view_of_buffer(&report));
     buffer_fini(&report);
 }
 
@@ -179,12 +179,7 @@ static void serve_bootstrap(struct service *service,
                      paxos_config_of(replica_core(service->replica))->started == 0};
     struct cs_buffer text = {0};
     enum cs_status status = callbacks->bootstrap(callbacks->context, &call, &text);
-    if (status == CS_OK) {
-        responder_send_public(&service->responder, from, view_of_buffer(&text));
-    } else {
-        buffer_append(&text, "", 1);
-        responder_refuse_text(&service->responder, from, status, (const char *)text.data);
-    }
+    responder_send_public(&service->responder, from, status, view_of_buffer(&text));
     buffer_fini(&text);
 }
 

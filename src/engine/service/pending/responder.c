@@ -47,9 +47,11 @@ void responder_send(struct responder *responder,
 
 void responder_send_public(struct responder *responder,
                            const struct requester *from,
+                           enum cs_status status,
                            struct cs_view value)
 {
-    struct response response = {.id = from->ticket, .result.value = value};
+    struct response response = response_of(status, value);
+    response.id = from->ticket;
     if (from->identity.visibility == SEES_NOTHING) {
         responder->callbacks.respond(responder->callbacks.context, from->client,
                                      &response);

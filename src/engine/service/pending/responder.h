@@ -76,6 +76,7 @@ void responder_send(struct responder *responder,
 /* Unlike responder_send(), it gives the value to a stranger, too. */
 void responder_send_public(struct responder *responder,
                            const struct requester *from,
+                           enum cs_status status,
                            struct cs_view value);
 void responder_refuse(struct responder *responder,
                       const struct requester *from,
