@@ -265,6 +265,7 @@ struct paxos_news paxos_news_of(const struct paxos_core *core)
         news = core->exchange.foreign;
     }
     news.has_leader = core->now_ms < core->exchange.led_until_ms;
+    news.has_config = core->now_ms < core->exchange.reported.until_ms;
     return news;
 }
 

@@ -86,7 +86,8 @@ struct paxos_news {             // from the Config messages of the last 3 second
     uint32_t foreign_members;   // how many members the other cluster has
     uint64_t foreign_name;      // of its node
     bool foreign_has_leader;
-    bool is_reply; // it has responded at an address that this node dials
+    bool is_reply;   // it has responded at an address that this node dials
+    bool has_config; // paxos_latest_of() is a Config that a member still reports
 };
 
 struct paxos_news paxos_news_of(const struct paxos_core *core);

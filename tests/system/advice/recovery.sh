@@ -89,6 +89,16 @@ case_a_newer_log_is_given_up() {
     has_all 0 1 2
 }
 
+case_a_newer_replica_falls_silent() {
+    meet_a_newer_log
+    end 3
+    sleep 4 # n0 no longer hears it
+    waits_for 'the log of n3 is newer' --from-node n0
+    begin 3
+    prints 'Recovered the cluster from n3' bootstrap --from-node n3
+    has_all 0 1 2 3
+}
+
 case_a_silent_node_is_given_up_and_returns() {
     cluster 0 1 2
     end 0

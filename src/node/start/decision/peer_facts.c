@@ -17,6 +17,7 @@ void peer_facts_take_settings(struct peer_facts *known, const struct settings *s
 {
     bool *facts = known->start.facts;
     memset(facts, 0, WAS_RUN * sizeof *facts);
+    memset(known->last_logs, 0, sizeof known->last_logs);
     known->settings = settings;
     facts[SET_ETCD] = settings->as_etcd.is_on;
     facts[SET_JOIN] = settings->is_join;
@@ -170,13 +171,19 @@ static void hear_members(struct peer_facts *known,
         bool is_member = statuses[member].is_seen && !statuses[member].is_joining &&
                          id_equal(id, known->cluster_id);
         present |= (uint32_t)is_member << member;
-        empty |=
-            (uint32_t)(statuses[member].is_seen && (id_is_none(id) || id_is_awaited(id)))
-            << member;
-        proven |=
-            (uint32_t)(other.has_slots || bootstrap_lists(known->order.given_up, name))
-            << member;
-        known->newer |= (uint32_t)survivor_is_newer(&other, &own) << member;
+        bool is_empty = statuses[member].is_seen && (id_is_none(id) || id_is_awaited(id));
+        bool is_given_up = bootstrap_lists(known->order.given_up, name);
+        empty |= (uint32_t)is_empty << member;
+        proven |= (uint32_t)(other.has_slots || is_given_up) << member;
+        // A member that falls silent still has its writes, even if it is no voter.
+        struct survivor_log *last = &known->last_logs[member];
+        if (other.has_slots || is_empty || !mask_has(view->members, member)) {
+            *last = other;
+        }
+        bool is_newer =
+            survivor_is_newer(&other, &own) ||
+            (facts[ORDER_RECOVER] && !is_given_up && survivor_is_newer(last, &own));
+        known->newer |= (uint32_t)is_newer << member;
     }
     uint32_t quorum = paxos_quorum_promise(mask_count(view->voters));
     known->unproven = view->voters & ~(proven | empty);
@@ -266,7 +273,8 @@ static void hear_founders(struct peer_facts *known,
     uint32_t unseen = others;
     bool has_replaced = false;
     known->unwilling = others;
-    facts[PEERS_DATA] = paxos_latest_of(core) != config || paxos_news_of(core).is_called;
+    facts[PEERS_DATA] = paxos_news_of(core).has_config || paxos_news_of(core).is_called;
+    facts[SELF_LEARNER] |= paxos_latest_of(core) != config;
     for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
         const struct paxos_id id = statuses[member].cluster_id;
         if (!mask_has(others, member) || !statuses[member].is_seen) {

@@ -14,6 +14,13 @@
 #include "node/start/decision/takeover_facts.h"
 #include "protocol/wire/bootstrap.h"
 
+struct survivor_log {
+    struct paxos_ballot accepted; // round 0: unknown
+    bool has_slots;               // the next two are known; otherwise they are 0
+    cs_slot length;
+    cs_slot decided;
+};
+
 struct peer_facts { // begins as zero, and lasts as long as the process
     struct start start;
     const struct settings *settings;
@@ -24,6 +31,7 @@ struct peer_facts { // begins as zero, and lasts as long as the process
     struct id_text staged;   // the backup that the directory holds
     uint64_t old_leader_until_ms;
     uint64_t serving_until_ms;
+    struct survivor_log last_logs[PAXOS_MEMBERS_MAX]; // as last heard in this run
     struct takeover_facts takeover;
     // For messages:
     struct paxos_id other; // the last other cluster that was heard
@@ -55,13 +63,6 @@ void peer_facts_take_order(struct peer_facts *known,
                            uint64_t now_ms);
 /* When a run begins to serve: replacing the files may have taken longer than an order lasts. */
 void peer_facts_resume_order(struct peer_facts *known, uint64_t now_ms);
-
-struct survivor_log {
-    struct paxos_ballot accepted; // round 0: unknown
-    bool has_slots;               // the next two are known; otherwise they are 0
-    cs_slot length;
-    cs_slot decided;
-};
 
 /* The rule for choosing a survivor (M7), as far as the other one's figures are known. */
 bool survivor_is_newer(const struct survivor_log *other, const struct survivor_log *own);
