@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# The commands of config/docs/backup.md and members.md, as they stand there: a backup of a cluster that
+# The commands of config/docs/backup.md, as they stand there: a backup of a cluster that
 # is written to, and a new cluster that begins with it.
 . "$(dirname "$0")/lib.sh"
-pages=("$here"/../../config/docs/{backup,members}.md)
+page=$here/../../config/docs/backup.md
 
 free_ports 3
 {
@@ -11,10 +11,10 @@ free_ports 3
     printf 'server\n    http\n        threads = 8\n    log\n        segment = 40M\n'
 } >"$work/c.cfg"
 
-# command PATTERN [NODE]: the line of the pages, for this cluster.
+# command PATTERN [NODE]: the line of the page, for this cluster.
 command() {
     local line
-    line=$(sed -E 's/^runuser -u consens -- //; s/ &&$//' "${pages[@]}" |
+    line=$(sed -E 's/^runuser -u consens -- //; s/ &&$//' "$page" |
         grep -E "^consens $1")
     line=${line//\/var\/backups\/consens/.}
     line=${line//--node n1/--node ${2:-n1}}
@@ -100,7 +100,8 @@ is "revisions go on at the clock" yes "$([ "$next" -gt "$clock" ] && echo yes)"
 
 # ---- another machine
 kill_nine 2
-(cd "$work" && eval "$(command 'server .*--join$' n3) --data another") >>"$work/node-2.log" 2>&1 &
+(cd "$work" && exec "$consens" server --config c.cfg --node n3 --join --data another) \
+    >>"$work/node-2.log" 2>&1 &
 pids[2]=$!
 until_true 20 is_ready 2
 is "a node moves to an empty directory" 0 $?

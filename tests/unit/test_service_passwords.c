@@ -202,6 +202,7 @@ static uint32_t need_of(uint32_t number)
     case OP_LEASE_REVOKE:
     case OP_LEASE:
     case OP_LEASES:
+    case OP_BOOTSTRAP: // a question; the node takes an order only with `may_order`
         return ANY;
     default:
         return ROOT;
