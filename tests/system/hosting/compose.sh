@@ -123,9 +123,9 @@ is 'without a secret the image does not serve' 2 $?
 like 'and names one way' CONSENS_SECRET "$refusal"
 like 'and the other' CONSENS_INSECURE=1 "$refusal"
 ports=(3000)
-is_live() { [ "$(code "$(url 0)/-/live")" = 200 ]; }
+has_started() { curl -s "$(url 0)/-/ready" | grep -q bootstrap; }
 log_name=single spawn_node 0 run 0a1b2c CONSENS_INSECURE=1
-until_true 30 is_live
+until_true 30 has_started
 like 'an insecure container is no trial node' 'consens bootstrap' "$(consens ready --wait 2s 2>&1)"
 kill "${pids[0]}" && wait "${pids[0]}"
 for host in 0a1b2c 3d4e5f; do

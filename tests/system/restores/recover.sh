@@ -88,6 +88,7 @@ is "and a missing directory" 73 $?
 out=$(force d file)
 is "and a file" 2 $?
 acknowledged=$(write 1 last 4)
+clock=$(((EPOCHSECONDS - $(date -ud 2025-01-01 +%s)) * 100000)) # the revision of this second
 await_disks 1
 old_id=$(field 1 cluster_id)
 for i in 0 1 2; do kill_nine $i; done
@@ -115,7 +116,7 @@ begin 1
 until_true 10 is_ready 1
 is "the node serves alone, although its file lists three" 4 "$(get_until 1 last)"
 is "as another cluster" 1 "$([ "$(field 1 cluster_id)" != "$old_id" ] && echo 1)"
-below "with later revisions" "$(write 1 alone 5)" $((acknowledged + 10 ** 12))
+below "with revisions from the clock" "$(write 1 alone 5)" $((clock > acknowledged ? clock : acknowledged + 1))
 begin 0 --join
 begin 2 --join="$(url 1)"
 until_true 20 has_voters 1 3
