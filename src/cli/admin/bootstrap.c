@@ -494,36 +494,48 @@ static bool copy_option(const char *name,
                      text[0] == '\0' ? "empty" : "too long");
 }
 
+/* NULL if the options fit together. */
+static const char *find_mistake(const struct given *given)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    uint64_t jump = 0;
+    const bool has_source = given->backup != NULL || given->survivor != NULL;
+    if (!has_source && (environment_read("CONSENS_RESTORE", text) != NULL ||
+                        environment_read("CONSENS_RECOVER", text) != NULL)) {
+        return "CONSENS_RESTORE and CONSENS_RECOVER no longer act. "
+               "Give --from or --from-node, or unset them to found an empty cluster";
+    }
+    if (given->backup != NULL && given->survivor != NULL) {
+        return "give either --from or --from-node";
+    }
+    if (given->backup != NULL && given->backup[0] == '\0') {
+        return "--from is empty";
+    }
+    if (given->given_up != NULL && given->survivor == NULL) {
+        return "--give-up needs --from-node";
+    }
+    if (given->accepts_database && given->backup == NULL) {
+        return "--skip-hash-check needs --from";
+    }
+    if (given->jump != NULL && !has_source) {
+        return "--bump-revision needs --from or --from-node";
+    }
+    return given->jump != NULL && !text_parse_u64(view_of_text(given->jump), &jump)
+               ? "--bump-revision takes a whole number"
+               : NULL;
+}
+
 /* An empty option is refused, because without it the command would found an empty cluster. */
 static bool read_order(const struct given *given,
                        struct bootstrap_order *order,
                        struct error *out_error)
 {
-    uint64_t jump = 0;
     order->kind = given->backup != NULL     ? BOOTSTRAP_RESTORE
                   : given->survivor != NULL ? BOOTSTRAP_RECOVER
                                             : BOOTSTRAP_FOUND;
     order->is_question = true;
     order->accepts_database = given->accepts_database;
-    char text[ENVIRONMENT_TEXT_BYTES];
-    bool expects_data = environment_read("CONSENS_RESTORE", text) != NULL ||
-                        environment_read("CONSENS_RECOVER", text) != NULL;
-    const char *mistake =
-        expects_data && order->kind == BOOTSTRAP_FOUND
-            ? "CONSENS_RESTORE and CONSENS_RECOVER no longer act. "
-              "Give --from or --from-node, or unset them to found an empty cluster"
-        : given->backup != NULL && given->survivor != NULL
-            ? "give either --from or --from-node"
-        : given->backup != NULL && given->backup[0] == '\0' ? "--from is empty"
-        : given->given_up != NULL && given->survivor == NULL
-            ? "--give-up needs --from-node"
-        : given->accepts_database && given->backup == NULL
-            ? "--skip-hash-check needs --from"
-        : given->jump != NULL && order->kind == BOOTSTRAP_FOUND
-            ? "--bump-revision needs --from or --from-node"
-        : given->jump != NULL && !text_parse_u64(view_of_text(given->jump), &jump)
-            ? "--bump-revision takes a whole number"
-            : NULL;
+    const char *mistake = find_mistake(given);
     return (mistake == NULL || error_set(out_error, "%s", mistake)) &&
            copy_option("from-node", given->survivor, order->survivor,
                        sizeof order->survivor, out_error) &&

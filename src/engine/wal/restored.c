@@ -21,7 +21,7 @@ static void note_name(void *context, const char *name)
                                           SUPERBLOCK_NAME,
                                           SUPERBLOCK_PREPARE_NAME,
                                           SOURCE_NOTE_NAME,
-                                          SOURCE_NOTE_NAME "-new"};
+                                          (SOURCE_NOTE_NAME "-new")};
     bool *is_used = context;
     enum snapshot_kind kind = SNAPSHOT_FINISHED;
     cs_slot slot = 0;

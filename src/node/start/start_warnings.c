@@ -1,4 +1,4 @@
-#define _DEFAULT_SOURCE 1 // NOLINT(bugprone-reserved-identifier): htobe64
+#define _DEFAULT_SOURCE 1 // NOLINT: htobe64
 #include "node/start/start_warnings.h"
 
 #include "base/log.h"
