@@ -15,8 +15,8 @@ write() { # a name for the keys; sets $lease, and $seen to the revision of the l
     etcdctl put "/gone/$1" 1 && etcdctl del "/gone/$1"
 } >/dev/null
 has_event() { [ "$(wc -l <events)" -ge 3 ]; }
-check() { # STORE, the state before the move, the first revision that a watcher of /watched/ needs
-    is "$1 has the same keys, and the same revision" "$2" "$(dump / && revision)"
+check() { # STORE, the keys before the move, the first revision that a watcher of /watched/ needs
+    is "$1 has the same keys" "$2" "$(dump /)"
     like "$1 lets the holder renew its lease" 'keepalived with TTL\(600\)' "$(as_patroni lease keep-alive --once "$lease")"
     etcdctl watch --prefix /watched/ --rev "$3" >events 2>&1 &
     helpers+=($!)
@@ -37,15 +37,19 @@ repeat() { # the number of a block
 prepare_machines
 start_etcd
 write first
-before=$(dump / && revision)
+before=$(dump /)
 move_in
-check consens "$before" $((seen + 1))
+below 'consens continues at the clock' "$(revision)" $((10 ** 12))
+like 'and tells a watcher to list again' 'has been compacted' \
+    "$(etcdctl watch --prefix /watched/ --rev $((seen + 1)) 2>&1)"
+check consens "$before" $(($(revision) + 1))
 like 'the users have only their rights' 'permission denied' "$(as_patroni get /watched/first)"
 repeat 2
 
 write second
-before=$(dump / && revision)
+before=$(dump /)
 next=$(($(revision) + 1))
 move_back
+is 'etcd has the same revision' $((next - 1)) "$(revision)"
 check etcd "$before" $next
 repeat 5
