@@ -33,6 +33,9 @@ copy $follower
 put_back $follower
 serve $follower --adopt
 is 'a copy that catches up causes no jump' $((kept + 1)) "$(write $follower caught-up)"
+stop $follower
+serve $follower # only a start without the flag lets it act again (M6)
+until_true 30 is_ready $follower
 
 await_disks 0 1 2
 for i in 0 1 2 3; do stop $i; done
@@ -45,10 +48,13 @@ for i in 1 2 3; do kill_nine $i && put_back $i; done
 serve 3
 
 # n0 is an original that has missed the lost writes. The copies crash before they have a leader, and lose their flag.
+is_adopted() { # in its latest run; an earlier one may have had the flag too
+    [ "$(tac "$work/node-$1.log" | sed /event=starting/q | grep -cE 'event=(adopting|recovered)')" = 2 ]
+}
 for i in 1 2; do
     serve $i --adopt
-    until_true 30 grep -q event=adopting "$work/node-$i.log"
-    until_true 30 field $i role >/dev/null
+    until_true 30 is_adopted $i
+    is "the copy n$i is adopted" 0 $?
     kill_nine $i
 done
 serve 0
