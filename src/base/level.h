@@ -27,6 +27,8 @@ enum {
     LEVEL_ERASE = 7,
     // Access tokens that a restore has suspended, and the operation that confirms them.
     LEVEL_SUSPENDED_TOKENS = 7,
+    // Tokens with an expiry, children, a quota, an origin and a last use; token_set (U18 to U20).
+    LEVEL_TOKEN_TERMS = 7,
     // A login key that is drawn while auth is off, and that `auth enable` keeps (U10).
     LEVEL_EARLY_LOGINS = 7,
     // The entry that raises the revision after copies of directories were adopted (C10).

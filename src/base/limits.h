@@ -107,6 +107,9 @@ enum {
     // A save copies all users at once, and `tokens` lists them in one response of under 4 MiB.
     LIMIT_USERS = 4096,
     LIMIT_USERS_TEXT_BYTES = 512 * 1024, // of all their names and prefixes
+    // The children of one token. Those of all tokens leave a quarter of both limits free.
+    LIMIT_USER_CHILDREN = 256,
+    LIMIT_CHILDREN_TEXT_BYTES = 32 * 1024,
 
     /* ---- etcd's users (accounts) and roles; a save copies them at once ---- */
     LIMIT_ACCOUNTS = 16384,

@@ -11,6 +11,12 @@ bool user_is_granted(const struct user *user, struct cs_view key, bool is_write)
     return false;
 }
 
+struct cs_view user_parent_name(struct cs_view name)
+{
+    const uint8_t *slash = name.bytes > 0 ? memchr(name.data, '/', name.bytes) : NULL;
+    return view_of(name.data, slash != NULL ? (size_t)(slash - name.data) : 0);
+}
+
 bool user_has_same_token(const struct user *left, const struct user *right)
 {
     return memcmp(left->digests.hash, right->digests.hash, CREDENTIAL_BYTES) == 0 &&

@@ -82,24 +82,46 @@ struct grant {
     bool may_write;        // includes reading
 };
 
+enum user_term {     // what a request can give, and token_set can change
+    USER_RIGHTS = 1, // the grants, monitor and admin
+    USER_TTL = 2,
+    USER_DELEGATE = 4,
+    USER_QUOTA = 8,
+};
+
 struct account;
 
+/* Times are Unix milliseconds. A child is named PARENT/NAME. */
 struct user {    // views are borrowed
     uint64_t id; // never reused; 0: root, or not stored yet
     struct cs_view name;
     struct token_digests digests;
-    bool is_https_only; // digests.key is unused and zero
-    bool is_monitor;    // may read the status, the members and the metrics
-    bool is_admin;      // has every right
-    bool is_suspended;  // by a restore: its credentials are refused (U16)
+    bool is_https_only;   // digests.key is unused and zero
+    bool is_monitor;      // may read the status, the members and the metrics
+    bool is_admin;        // has every right
+    bool is_suspended;    // by a restore: its credentials are refused (U16)
+    bool may_delegate;    // may manage its children (U19)
+    bool was_narrowed;    // it has lost a right since it was added (U20)
+    uint64_t ttl_ms;      // as it was last given; 0: no expiry of its own
+    uint64_t expires_ms;  // 0: never; see user_expires_ms()
+    uint64_t quota_bytes; // for it and its children; 0: none. A child has none.
+    // The node that receives a token_add or token_set stamps it with these two:
+    uint64_t created_ms;       // 0: unknown
+    struct cs_view created_by; // USER@ADDRESS
+    uint64_t last_used_ms;     // to within an hour; 0: unknown
+    const struct user *parent; // of a stored child, else NULL
     uint32_t grant_count;
     struct grant grants[LIMIT_USER_GRANTS];
     const struct account
         *account; // engine/kv/auth/accounts.h; it replaces the grants. NULL: a token.
-    // Only in a request to add the user:
+    // Only in a request:
+    uint32_t given;            // enum user_term
     bool replaces;             // a different user of this name is removed
     struct cs_view token_text; // over HTTP: the caller's own token; empty: none
 };
+
+/* The part before the slash; empty if the name is not that of a child. */
+struct cs_view user_parent_name(struct cs_view name);
 
 bool user_has_same_token(const struct user *left, const struct user *right);
 /* Ignores the order of the grants, and repeated ones. */

@@ -16,16 +16,29 @@ enum field {
     FIELD_KEY,
     FIELD_TOKEN,
     FIELD_REPLACE,
+    FIELD_TTL, // this one and the rest need LEVEL_TOKEN_TERMS
+    FIELD_DELEGATE,
+    FIELD_QUOTA,
+    FIELD_CREATED,
+    FIELD_CREATED_BY,
+    FIELD_EXPIRES,
+    FIELD_LAST_USED,
+    FIELD_NARROWED,
     FIELDS,
 };
 
 enum { // sets of fields
-    OF_JSON = (1 << FIELDS) - 1 - (1 << FIELD_HASH) - (1 << FIELD_KEY),
-    OF_VALUE = (1 << FIELDS) - 1 - (1 << FIELD_HTTPS_ONLY) - (1 << FIELD_TOKEN),
+    OF_RIGHTS = (1 << FIELD_HTTPS_ONLY) - 1,
+    OF_TERMS = OF_RIGHTS | 1 << FIELD_TTL | 1 << FIELD_DELEGATE | 1 << FIELD_QUOTA,
+    OF_JSON = OF_TERMS | 1 << FIELD_HTTPS_ONLY | 1 << FIELD_TOKEN | 1 << FIELD_REPLACE,
+    OF_VALUE = OF_TERMS | 1 << FIELD_HASH | 1 << FIELD_KEY | 1 << FIELD_REPLACE,
+    OF_CLUSTER = (1 << FIELDS) - (1 << FIELD_CREATED), // no client may send these
 };
 
 static const char *const WORDS[FIELDS] = {
-    "read", "write", "monitor", "admin", "https_only", "hash", "key", "token", "replace"};
+    "read",    "write",      "monitor", "admin",     "https_only", "hash",
+    "key",     "token",      "replace", "ttl_ms",    "delegate",   "quota_bytes",
+    "created", "created_by", "expires", "last_used", "narrowed"};
 
 /* ---- names ---- */
 
@@ -84,6 +97,43 @@ static void put_grants(struct writer_map *map, const struct user *user, enum fie
     }
 }
 
+static void put_flag(struct writer_map *map, enum field field, bool flag, bool is_given)
+{
+    if (flag || is_given) {
+        writer_put_key(map, WORDS[field]);
+        writer_put_bool(map->out, flag);
+    }
+}
+
+static void
+put_number(struct writer_map *map, enum field field, uint64_t number, bool is_given)
+{
+    if (number != 0 || is_given) {
+        writer_put_number(map, WORDS[field], number);
+    }
+}
+
+/* All but the digests. Only a term that is given has a field for false or 0. */
+static void put_terms(struct writer_map *map, const struct user *user)
+{
+    put_grants(map, user, FIELD_READ);
+    put_grants(map, user, FIELD_WRITE);
+    put_flag(map, FIELD_MONITOR, user->is_monitor, (user->given & USER_RIGHTS) != 0);
+    put_flag(map, FIELD_ADMIN, user->is_admin, false);
+    put_flag(map, FIELD_REPLACE, user->replaces, false);
+    put_number(map, FIELD_TTL, user->ttl_ms, (user->given & USER_TTL) != 0);
+    put_flag(map, FIELD_DELEGATE, user->may_delegate, (user->given & USER_DELEGATE) != 0);
+    put_number(map, FIELD_QUOTA, user->quota_bytes, (user->given & USER_QUOTA) != 0);
+    put_number(map, FIELD_CREATED, user->created_ms, false);
+    if (user->created_by.bytes > 0) {
+        writer_put_key(map, WORDS[FIELD_CREATED_BY]);
+        writer_put_bytes(map->out, user->created_by);
+    }
+    put_number(map, FIELD_EXPIRES, user->expires_ms, false);
+    put_number(map, FIELD_LAST_USED, user->last_used_ms, false);
+    put_flag(map, FIELD_NARROWED, user->was_narrowed, false);
+}
+
 void user_pack(struct cs_buffer *out, const struct user *user)
 {
     struct writer_map map = writer_start_map(out);
@@ -93,17 +143,14 @@ void user_pack(struct cs_buffer *out, const struct user *user)
         writer_put_key(&map, WORDS[FIELD_KEY]);
         writer_put_bytes(map.out, view_of(user->digests.key, CREDENTIAL_BYTES));
     }
-    put_grants(&map, user, FIELD_READ);
-    put_grants(&map, user, FIELD_WRITE);
-    if (user->is_monitor) {
-        writer_put_true(&map, WORDS[FIELD_MONITOR]);
-    }
-    if (user->is_admin) {
-        writer_put_true(&map, WORDS[FIELD_ADMIN]);
-    }
-    if (user->replaces) {
-        writer_put_true(&map, WORDS[FIELD_REPLACE]);
-    }
+    put_terms(&map, user);
+    writer_end_map(&map);
+}
+
+void user_pack_change(struct cs_buffer *out, const struct user *change)
+{
+    struct writer_map map = writer_start_map(out);
+    put_terms(&map, change);
     writer_end_map(&map);
 }
 
@@ -142,6 +189,18 @@ static bool take_flag(struct reader *reader,
            error_set(out_error, "\"%s\" must be true or false", WORDS[field]);
 }
 
+static bool take_number(struct reader *reader,
+                        enum field field,
+                        uint64_t max,
+                        uint64_t *out_number,
+                        struct error *out_error)
+{
+    *out_number = reader_take_u64(reader, max);
+    return !reader->has_failed ||
+           error_set(out_error, "\"%s\" must be an integer from 0 to %llu", WORDS[field],
+                     (unsigned long long)max);
+}
+
 static bool take_digest(struct reader *reader,
                         enum field field,
                         uint8_t *out_digest,
@@ -178,6 +237,25 @@ static bool take_field(struct reader *reader,
         return take_flag(reader, field, &out->is_https_only, out_error);
     case FIELD_REPLACE:
         return take_flag(reader, field, &out->replaces, out_error);
+    case FIELD_DELEGATE:
+        return take_flag(reader, field, &out->may_delegate, out_error);
+    case FIELD_NARROWED:
+        return take_flag(reader, field, &out->was_narrowed, out_error);
+    case FIELD_TTL:
+        return take_number(reader, field, USER_TTL_MS_MAX, &out->ttl_ms, out_error);
+    case FIELD_QUOTA:
+        return take_number(reader, field, INT64_MAX, &out->quota_bytes, out_error);
+    case FIELD_CREATED:
+        return take_number(reader, field, USER_TIME_MS_MAX, &out->created_ms, out_error);
+    case FIELD_LAST_USED:
+        return take_number(reader, field, USER_TIME_MS_MAX, &out->last_used_ms,
+                           out_error);
+    case FIELD_EXPIRES:
+        return take_number(reader, field, USER_TIME_MS_MAX + USER_TTL_MS_MAX,
+                           &out->expires_ms, out_error);
+    case FIELD_CREATED_BY:
+        out->created_by = reader_take_bytes(reader, USER_ORIGIN_BYTES);
+        return true; // take_fields() notices a failure
     case FIELD_TOKEN:
         return take_token(reader, out, out_error);
     case FIELD_HASH:
@@ -209,7 +287,7 @@ static bool fail_unknown(struct cs_view word, uint32_t known, struct error *out_
     text_show(word, shown);
     (void)error_set(out_error, "a token has no field \"%s\": it takes", shown);
     for (enum field field = FIELD_READ; field < FIELDS; field++) {
-        if ((known >> field & 1) != 0) {
+        if (field < FIELD_CREATED && (known >> field & 1) != 0) {
             error_add(out_error, "%s %s", field == FIELD_READ ? "" : ",", WORDS[field]);
         }
     }
@@ -239,6 +317,10 @@ static bool take_fields(struct cs_view bytes,
             return false;
         }
     }
+    out->given = ((*out_given & OF_RIGHTS) != 0 ? USER_RIGHTS : 0) |
+                 ((*out_given >> FIELD_TTL & 1) != 0 ? USER_TTL : 0) |
+                 ((*out_given >> FIELD_DELEGATE & 1) != 0 ? USER_DELEGATE : 0) |
+                 ((*out_given >> FIELD_QUOTA & 1) != 0 ? USER_QUOTA : 0);
     return reader_end(&reader) ||
            error_set(
                out_error,
@@ -254,7 +336,7 @@ bool user_unpack(struct cs_view name,
     uint32_t given = 0;
     *out_user = (struct user){.name = name};
     if (!user_check_name(name, out_error) ||
-        !take_fields(value, OF_VALUE, &given, out_user, out_error)) {
+        !take_fields(value, OF_VALUE | OF_CLUSTER, &given, out_user, out_error)) {
         return false;
     }
     out_user->is_https_only = (given >> FIELD_KEY & 1) == 0;
@@ -268,7 +350,10 @@ uint32_t user_level(struct cs_view value)
     uint32_t given = 0;
     struct user user = {0};
     struct error ignored;
-    (void)take_fields(value, OF_VALUE, &given, &user, &ignored);
+    (void)take_fields(value, OF_VALUE | OF_CLUSTER, &given, &user, &ignored);
+    if (given >> FIELD_TTL != 0) {
+        return LEVEL_TOKEN_TERMS;
+    }
     return (given >> FIELD_REPLACE & 1) != 0 ? LEVEL_REPLACED_USERS : LEVEL_USERS;
 }
 
@@ -302,6 +387,15 @@ void user_put_json(struct json *json, const struct user *user)
     json_put_bool(json, WORDS[FIELD_HTTPS_ONLY], user->is_https_only);
     if (user->is_suspended) {
         json_put_bool(json, "suspended", true);
+    }
+    if (user->may_delegate) {
+        json_put_bool(json, WORDS[FIELD_DELEGATE], true);
+    }
+    if (user->ttl_ms != 0) {
+        json_put_u64(json, WORDS[FIELD_TTL], user->ttl_ms);
+    }
+    if (user->quota_bytes != 0) {
+        json_put_u64(json, WORDS[FIELD_QUOTA], user->quota_bytes);
     }
     json_close_object(json);
 }

@@ -7,6 +7,9 @@
  *            read, write     arrays of prefixes, bin or str
  *            monitor, admin  booleans
  *            replace         boolean; it is never stored
+ *            ttl_ms, quota_bytes  integers; 0: none
+ *            delegate        boolean
+ *          The log also has created and created_by, and a record expires, last_used and narrowed.
  *   JSON   the same without hash and key, and with the boolean https_only and the string token. A
  *          prefix that is not UTF-8 is {"base64": "..."}.
  *
@@ -22,6 +25,11 @@
 // A refused token_add has this in its message only if it would succeed without that name's user.
 #define USER_REPLACEABLE "replace it (--from FILE --replace)"
 
+#define USER_TTL_MS_MAX  ((uint64_t)3660 * 24 * 3600 * 1000) // ten years
+#define USER_TIME_MS_MAX ((uint64_t)1 << 47)                 // in the year 6429
+
+enum { USER_ORIGIN_BYTES = 128 }; // of created_by
+
 /* False: no user can have this name. */
 bool user_check_name(struct cs_view name, struct error *out_error);
 /* The same for the key of this operation of USER_OPS: token_confirm also takes USER_ALL_NAMES. */
@@ -29,6 +37,8 @@ bool user_check_key(uint32_t operation, struct cs_view key, struct error *out_er
 
 /* Appends the value of token_add. It has neither the name nor the id. */
 void user_pack(struct cs_buffer *out, const struct user *user);
+/* Appends the value of token_set: the same without the digests. */
+void user_pack_change(struct cs_buffer *out, const struct user *change);
 /* Checks the key and the value of token_add. The user's views point into them; its id is 0. */
 bool user_unpack(struct cs_view name,
                  struct cs_view value,

@@ -127,6 +127,7 @@ static struct stored *stored_from_user(const struct user *user, uint64_t id)
     struct cs_buffer fields = {0};
     struct user plain = *user;
     plain.replaces = false;
+    plain.given = 0;
     for (size_t i = 0; i < WORDS; i++) {
         store_u64(buffer_extend(&fields, sizeof *words), words[i]);
     }
