@@ -33,6 +33,8 @@ enum {
     LEVEL_EARLY_LOGINS = 7,
     // The entry that raises the revision after copies of directories were adopted (C10).
     LEVEL_REVISION_JUMP = 7,
+    // Keys and tombstones name the user that changed them, and commands tell root from anonymous.
+    LEVEL_AUTHORS = 7,
 };
 
 // These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.

@@ -387,7 +387,7 @@ static void note_record(const struct state_record *record)
         uint64_t words[2];
         struct cs_view rest;
         assert_true(kv_record_take_mixed(record->fields, words, COUNT(words), &rest));
-        samples.reasons |= bit(words[1]);
+        samples.reasons |= bit((uint32_t)words[1]);
     }
 }
 
@@ -552,6 +552,14 @@ static void write_suspension(void)
     save();
     APPLY("token_confirm", CS_UPDATED,
           .op = {.number = OP_TOKEN_CONFIRM, .key = TEXT(USER_ALL_NAMES)});
+    APPLY("put by root", CS_CREATED, .op = {.number = OP_PUT, .key = TEXT("a")},
+          .is_root = true);
+    APPLY("put with a TTL by root", CS_CREATED,
+          .op = {.number = OP_PUT, .key = TEXT("b"), .ttl_ms = 5000}, .is_root = true);
+    save();
+    APPLY("delete by root", CS_DELETED, .op = {.number = OP_DELETE, .key = TEXT("a")},
+          .is_root = true);
+    save();
 }
 
 static int make_samples(void **state)

@@ -37,6 +37,7 @@ void kv_destroy(struct kv **kv)
     kv_save_abandon(*kv);
     idempotency_fini(&(*kv)->idempotency); // its cells belong to the items
     history_fini(&(*kv)->history);
+    kv_set_author(*kv, NULL);
     items_fini(&(*kv)->items);
     sessions_fini(&(*kv)->sessions);
     users_fini(&(*kv)->users);
@@ -327,6 +328,7 @@ void kv_apply(struct kv *kv,
     }
     *out_response = (struct response){0};
     kv->time_ms = time_ms;
+    kv_set_author(kv, command);
     sessions_expire(&kv->sessions, time_ms);
     // This comes first, because a stored response may contain values (U4).
     enum cs_status refusal = command->user != 0 || kv->accounts.is_enabled
@@ -361,6 +363,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
     struct expiry *passed = NULL;
     CHECK(!kv_needs_sweep(kv) && !kv_is_applying(kv));
     kv->time_ms = time_ms;
+    kv_set_author(kv, NULL);
     sessions_expire(&kv->sessions, time_ms);
     idempotency_expire(&kv->idempotency, time_ms);
     // This bounds the time of one entry; the remaining keys expire with the next.
@@ -512,8 +515,9 @@ uint64_t kv_session_count(const struct kv *kv)
 
 uint64_t kv_bytes(const struct kv *kv)
 {
-    return kv->items.bytes + kv->items.expiries.bytes + kv->idempotency.bytes +
-           kv->users.bytes + kv->accounts.bytes + kv->items.leases.count * LEASE_BYTES;
+    return kv->items.bytes + kv->items.expiries.bytes + kv->items.authors.bytes +
+           kv->idempotency.bytes + kv->users.bytes + kv->accounts.bytes +
+           kv->items.leases.count * LEASE_BYTES;
 }
 
 uint64_t kv_idempotency_bytes(const struct kv *kv)

@@ -21,6 +21,7 @@
 #include "protocol/api/response.h"
 #include "protocol/wire/command.h"
 
+struct author;
 struct history;
 struct kv;
 
@@ -34,6 +35,9 @@ struct kv_item {
     uint64_t deadline_ms; // when it expires, in log time; 0: never
     struct cs_view owner; // it is deleted with this key; empty: none
     uint64_t lease;       // of etcd's API; 0: none. It excludes a TTL and an owner.
+    struct author
+        *author; // of its last write, or of its deletion (authors.h); NULL: none
+    uint32_t author_number; // stands for the author in a record (record.h); 0: none
 };
 
 struct kv_change {
@@ -123,6 +127,7 @@ struct kv_deletion {    // the tombstone of a recently deleted key
     struct cs_view key; // valid until the next apply
     uint64_t revision;
     enum change_reason reason;
+    const struct author *author; // NULL: none
 };
 
 /* Finds the first tombstone whose key is not less than `from`. False: there is none. */

@@ -59,7 +59,8 @@ notify(const struct kv *kv, struct kv_item item, enum change_reason reason)
 static struct item *overwrite(struct kv *kv, struct item *item, const struct kv_item *to)
 {
     save_before_change(kv, item);
-    bool is_plain = !item->has_expiry && !item_needs_expiry(to) && kv->items.kept == NULL;
+    bool is_plain = !item->has_expiry && !item_needs_expiry(to) &&
+                    kv->items.kept == NULL && item_author(item) == to->author;
     return is_plain ? items_update(&kv->items, item, to->value, to->modified_revision)
                     : items_replace(&kv->items, item, to);
 }
@@ -105,7 +106,7 @@ struct item *state_renew(struct kv *kv, struct item *item, const struct kv_item 
 static void free_item(struct kv *kv, struct item *item, enum change_reason reason)
 {
     enum { TOMBSTONE_COMPARISONS = 10 };
-    const struct kv_item deleted = {.key = item_key(item)};
+    const struct kv_item deleted = {.key = item_key(item), .author = kv->author};
     const struct kv_item old = item_view(item);
     count_work(kv, (size_t)item->key_bytes + item->value_bytes);
     kv->work += TOMBSTONE_COMPARISONS * visits_of_long_key(item->key_bytes);
@@ -116,7 +117,7 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
                                           .item = &deleted,
                                           .old = &old,
                                           .old_item = item});
-    deletions_add(&kv->deletions, deleted.key, kv->revision, reason);
+    deletions_add(&kv->deletions, &deleted, kv->revision, reason);
     kv->counts.deletes++;
     notify(kv, deleted, reason);
     items_remove(&kv->items, item);

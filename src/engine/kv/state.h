@@ -63,6 +63,7 @@ struct kv {
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     struct kv_counts counts;
     struct write_effect effect; // of the last command
+    struct author *author;      // of the last command's changes; NULL: none
     struct history history;
     uint64_t time_ms; // of the last command or expiry, for the history
     struct scratch *scratch;

@@ -437,6 +437,9 @@ static bool check_user(struct authorizer *authorizer,
                        enum attempt attempt)
 {
     request->command.user = user->id;
+    request->command.is_root =
+        from->identity.root != 0 &&
+        kv_level(replica_state(authorizer->replica)) >= LEVEL_AUTHORS;
     request->command.generation = from->identity.generation;
     if (authorizer->settings->security == SERVICE_OPEN &&
         op_row_of(request->command.op.number)->right == NEEDS_TOKENS) {
@@ -523,6 +526,7 @@ bool authorizer_check(struct authorizer *authorizer,
     const uint32_t security = authorizer->settings->security;
     const uint32_t kind = request->caller.kind;
     request->command.user = 0;
+    request->command.is_root = false;
     request->command.generation = 0;
     if (!command_is_valid(&request->command)) {
         responder_refuse(authorizer->responder, from, CS_MALFORMED);

@@ -151,7 +151,9 @@ static bool check_record(void *context, const struct backup_reader_record *recor
             item.modified_revision > revision) {
             return backup_reader_refuse(totals->backup);
         }
-        totals->row_count_max += record->parsed.type == KV_RECORD_EXPIRING ? 3 : 1;
+        totals->row_count_max += record->parsed.type == KV_RECORD_EXPIRING ? 3
+                                 : item.author_number != 0                 ? 2
+                                                                           : 1;
         return item.owner.bytes == 0 || add_owner(totals, item.owner);
     }
     totals->row_count_max += 2;

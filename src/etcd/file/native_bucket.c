@@ -71,8 +71,8 @@ static bool load_head(struct loading *loading, struct snapshot_head *out_head)
 }
 
 /*
- * Restores a key's TTL and owner in place of the lease that stood for them. Both buckets have the
- * same order, so only the next row can match. False: the key has no terms.
+ * Restores a key's author, and its TTL and owner in place of the lease that stood for them. Both
+ * buckets have the same order, so only the next row can match. False: the key has no terms.
  */
 static bool
 take_terms(struct loading *loading, struct cs_view row_key, struct kv_item *item)
@@ -83,11 +83,17 @@ take_terms(struct loading *loading, struct cs_view row_key, struct kv_item *item
         view_compare(view_of(row->key.data + 1, row->key.bytes - 1), row_key) != 0) {
         return false;
     }
-    item->lease = 0;
+    size_t owner_at = NATIVE_BUCKET_TERMS_BYTES;
     item->ttl_ms = load_u64(row->value.data);
     item->deadline_ms = load_u64(row->value.data + sizeof item->ttl_ms);
-    item->owner = view_of(row->value.data + NATIVE_BUCKET_TERMS_BYTES,
-                          row->value.bytes - NATIVE_BUCKET_TERMS_BYTES);
+    if (item->ttl_ms >= NATIVE_BUCKET_HAS_AUTHOR &&
+        row->value.bytes >= owner_at + NATIVE_BUCKET_AUTHOR_BYTES) {
+        item->ttl_ms -= NATIVE_BUCKET_HAS_AUTHOR;
+        item->author_number = load_u32(row->value.data + owner_at);
+        owner_at += NATIVE_BUCKET_AUTHOR_BYTES;
+    }
+    item->owner = view_of(row->value.data + owner_at, row->value.bytes - owner_at);
+    item->lease = item->ttl_ms > 0 || item->owner.bytes > 0 ? 0 : item->lease;
     return true;
 }
 

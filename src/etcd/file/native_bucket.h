@@ -6,8 +6,10 @@
  *   'r', place 8                 a record (engine/kv/records/record.h) that is no item, in the
  *                                backup's order;
  *                                AUTH lacks its key
- *   't', the key's row in `key`  of an item with a TTL or an owner: ttl (ms) 8; deadline (log time,
- *                                ms) 8, both little endian; the owner. Its lease only serves etcd.
+ *   't', the key's row in `key`  of an item with a TTL, an owner or an author: ttl (ms) 8; deadline
+ *                                (log time, ms) 8; if 2^63 is added to the ttl, the author's number
+ *                                4; the owner. Numbers are little endian. The lease of an item with
+ *                                a TTL or an owner only serves etcd.
  *
  * etcd keeps the bucket but does not update it, so it is valid only while bbolt has never written
  * to the file. Every commit raises the transaction above BOLT_FIRST_TRANSACTION, also in the new
@@ -26,7 +28,11 @@
 #define NATIVE_BUCKET "consens"
 
 enum { NATIVE_BUCKET_HEAD = 'h', NATIVE_BUCKET_RECORD = 'r', NATIVE_BUCKET_TERMS = 't' };
-enum { NATIVE_BUCKET_TERMS_BYTES = 16 }; // before the owner
+enum {
+    NATIVE_BUCKET_TERMS_BYTES = 16,
+    NATIVE_BUCKET_AUTHOR_BYTES = 4
+}; // before the owner
+#define NATIVE_BUCKET_HAS_AUTHOR (UINT64_C(1) << 63)
 
 /* True if consens wrote the database, and etcd has not changed it since. */
 bool native_bucket_is_valid(struct bolt *bolt);

@@ -95,19 +95,23 @@ static size_t put_lease(const struct backup_totals *backup_totals,
     return etcd_pack_lease(&stored, out);
 }
 
-/* A key's exact TTL, deadline and owner, for the bucket `consens`: etcd's rows cannot hold them. */
+/* A key's TTL, deadline, author and owner, for the bucket `consens`: etcd's rows cannot hold them. */
 static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
 {
     struct kv_item item = {0};
     (void)kv_record_take_item(&record->parsed, &item);
+    const bool has_author = item.author_number != 0;
+    const size_t owner_at =
+        NATIVE_BUCKET_TERMS_BYTES + (has_author ? NATIVE_BUCKET_AUTHOR_BYTES : 0);
     if (out != NULL) {
-        store_u64(out, item.ttl_ms);
+        store_u64(out, item.ttl_ms | (has_author ? NATIVE_BUCKET_HAS_AUTHOR : 0));
         store_u64(out + sizeof item.ttl_ms, item.deadline_ms);
+        (void)store_view(out + owner_at, item.owner);
     }
-    if (out != NULL && item.owner.bytes > 0) {
-        memcpy(out + NATIVE_BUCKET_TERMS_BYTES, item.owner.data, item.owner.bytes);
+    if (out != NULL && has_author) {
+        store_u32(out + NATIVE_BUCKET_TERMS_BYTES, item.author_number);
     }
-    return NATIVE_BUCKET_TERMS_BYTES + item.owner.bytes;
+    return owner_at + item.owner.bytes;
 }
 
 /* Copies a native record, but omits the login key, with which a reader could log in as anybody. */
@@ -270,9 +274,11 @@ static bool offer_record(void *context, const struct backup_reader_record *recor
         // backup_totals_take() has checked it
         CHECK(kv_record_take_item(&record->parsed, &item));
         offer(sorter, ROWS_OF_KEYS, item.modified_revision, record);
+        if (record->parsed.type == KV_RECORD_EXPIRING || item.author_number != 0) {
+            offer(sorter, ROWS_OF_TERMS, item.modified_revision, record);
+        }
         if (record->parsed.type == KV_RECORD_EXPIRING) {
             uint64_t own_lease = backup_totals->first_lease + record->place;
-            offer(sorter, ROWS_OF_TERMS, item.modified_revision, record);
             if (backup_totals_lease_of(backup_totals, &item, record->place) ==
                 own_lease) {
                 offer(sorter, ROWS_OF_LEASES, own_lease, record);

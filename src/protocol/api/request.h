@@ -88,6 +88,7 @@ struct command {
     uint64_t acknowledged; // below sequence: the client has all responses up to this one
     struct cs_view once;   // idempotency key; empty: none
     uint64_t user;   // the caller's id, set by the service; 0: root or no credential
+    bool is_root;    // likewise, from LEVEL_AUTHORS on: the caller has root's token
     bool is_patient; // it blocks until its conditions hold: `once` stores no failure
 };
 

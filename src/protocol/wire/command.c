@@ -8,7 +8,7 @@
  *          | 92 branches once                                 once is bin, and not empty
  *          | 93 branches once 01                              the same for a blocking write
  *          | 92 branches 93 session sequence acknowledged
- *          | 92 command user                                  one of the above; user is not 0
+ *          | 92 command user                                  one of the above; user 0 is root
  *          | 93 command user generation                       generation is not 0 (U9)
  *   element  94 origin_index origin_boot request_id command
  *   batch    dd count(4, big endian) element...               the payload of a slot
@@ -147,7 +147,7 @@ pack(struct cs_buffer *out, const struct command *command, struct cs_view branch
                                ? branches.bytes + command->once.bytes
                                : command->op.key.bytes + command->op.value.bytes;
     uint8_t *to = buffer_reserve(out, COMMAND_OVERHEAD_BYTES_MAX + content_bytes);
-    bool has_user = (command->user | command->generation) != 0;
+    bool has_user = (command->user | command->generation) != 0 || command->is_root;
     if (has_user) {
         to = writer_store_array(to, USER_FIELDS + (command->generation != 0 ? 1U : 0U));
     }
@@ -228,7 +228,8 @@ static bool take_user(struct reader *reader, bool has_generation, struct command
     if (has_generation) {
         out->generation = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     }
-    return has_generation ? out->generation != 0 : out->user != 0;
+    out->is_root = !has_generation && out->user == 0;
+    return !has_generation || out->generation != 0;
 }
 
 bool command_unpack(struct reader *reader, struct command *out_command)

@@ -9,7 +9,8 @@
 enum {
     // Beside its key, its value and its owner's key, no deleted key takes more of the history.
     RECORD_BYTES = sizeof(struct header) + sizeof(struct numbers) +
-                   sizeof(struct extras) + SLOT_BYTES + 2 * sizeof(void *),
+                   sizeof(struct extras) + sizeof(struct author_pair) + SLOT_BYTES +
+                   2 * sizeof(void *),
 };
 
 /* The history may keep a large item as it is (history.c). */

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/tree.h"
 #include "engine/kv/records/record.h"
+#include "engine/kv/store/authors.h"
 
 #include <stdlib.h>
 
@@ -14,10 +15,14 @@ struct deletion {
     RB_ENTRY(deletion) links;
     TAILQ_ENTRY(deletion) by_revision;
     uint64_t revision;
+    struct author *author;
     uint32_t reason;
     uint32_t key_bytes;
     uint8_t key[];
 };
+
+// Without the author, so that all releases keep the same tombstones.
+enum { HEAD_BYTES = sizeof(struct deletion) - sizeof(struct author *) };
 
 static struct cs_view key_of(const struct deletion *deletion)
 {
@@ -37,7 +42,8 @@ static void remove_one(struct deletions *deletions, struct deletion *deletion)
 {
     (void)RB_REMOVE(deletion_tree, &deletions->tree, deletion);
     TAILQ_REMOVE(&deletions->queue, deletion, by_revision);
-    deletions->bytes -= sizeof *deletion + deletion->key_bytes;
+    deletions->bytes -= HEAD_BYTES + deletion->key_bytes;
+    author_release(deletion->author);
     free(deletion);
 }
 
@@ -49,12 +55,14 @@ void deletions_fini(struct deletions *deletions)
 }
 
 void deletions_add(struct deletions *deletions,
-                   struct cs_view key,
+                   const struct kv_item *deleted,
                    uint64_t revision,
                    enum change_reason reason)
 {
+    const struct cs_view key = deleted->key;
     struct deletion *deletion = alloc_bytes(sizeof *deletion + key.bytes);
     *deletion = (struct deletion){.revision = revision,
+                                  .author = author_hold(deleted->author),
                                   .reason = reason,
                                   .key_bytes = (uint32_t)key.bytes};
     memcpy(deletion->key, key.data, key.bytes);
@@ -62,7 +70,7 @@ void deletions_add(struct deletions *deletions,
         RB_INSERT(deletion_tree, &deletions->tree, deletion);
     CHECK(duplicate == NULL); // deletions_drop()
     TAILQ_INSERT_TAIL(&deletions->queue, deletion, by_revision);
-    deletions->bytes += sizeof *deletion + key.bytes;
+    deletions->bytes += HEAD_BYTES + key.bytes;
     while (deletions->bytes > LIMIT_DELETIONS_BYTES) {
         deletions_forget(deletions, TAILQ_FIRST(&deletions->queue)->revision);
     }
@@ -101,35 +109,45 @@ bool deletions_next(const struct deletions *deletions,
     if (first != NULL) {
         *out_deletion = (struct kv_deletion){.key = key_of(first),
                                              .revision = first->revision,
-                                             .reason = (enum change_reason)first->reason};
+                                             .reason = (enum change_reason)first->reason,
+                                             .author = first->author};
     }
     return first != NULL;
 }
 
 /* ---- as records ---------------------------------------------------------------------- */
 
-void deletions_save(const struct deletions *deletions, struct cs_buffer *out)
+void deletions_save(const struct deletions *deletions,
+                    struct author_numbers *numbers,
+                    struct cs_buffer *out)
 {
     const struct deletion *deletion = NULL;
     TAILQ_FOREACH(deletion, &deletions->queue, by_revision)
     {
-        const uint64_t words[RECORD_WORDS] = {deletion->revision, deletion->reason,
-                                              deletions->forgotten};
+        const uint64_t author =
+            numbers != NULL ? author_save(deletion->author, numbers) : 0;
+        const uint64_t words[RECORD_WORDS] = {
+            deletion->revision, deletion->reason | author << 32, deletions->forgotten};
         kv_record_put_mixed(out, KV_RECORD_DELETION, words, RECORD_WORDS,
                             key_of(deletion));
     }
 }
 
-bool deletions_load(struct deletions *deletions, struct cs_view fields)
+bool deletions_load(struct deletions *deletions,
+                    struct cs_view fields,
+                    const struct author_list *authors)
 {
     uint64_t words[RECORD_WORDS];
+    struct author *author = NULL;
     struct cs_view key = {0};
     if (!kv_record_take_mixed(fields, words, RECORD_WORDS, &key) || key.bytes < 1 ||
-        key.bytes > LIMIT_KEY_BYTES || words[1] >= CHANGE_REASONS ||
-        words[2] > words[0] || deletion_tree_find(&deletions->tree, key) != NULL) {
+        key.bytes > LIMIT_KEY_BYTES || (uint32_t)words[1] >= CHANGE_REASONS ||
+        !author_list_find(authors, words[1] >> 32, &author) || words[2] > words[0] ||
+        deletion_tree_find(&deletions->tree, key) != NULL) {
         return false;
     }
-    deletions_add(deletions, key, words[0], (enum change_reason)words[1]);
+    deletions_add(deletions, &(struct kv_item){.key = key, .author = author}, words[0],
+                  (enum change_reason)(uint32_t)words[1]);
     deletions->forgotten =
         words[2] > deletions->forgotten ? words[2] : deletions->forgotten;
     return true;

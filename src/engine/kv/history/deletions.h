@@ -14,6 +14,8 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 
+struct author_list;
+struct author_numbers;
 struct deletion;
 
 RB_HEAD(deletion_tree, deletion);
@@ -29,8 +31,9 @@ struct deletions {
 void deletions_init(struct deletions *deletions);
 void deletions_fini(struct deletions *deletions);
 
+/* Of `deleted` it needs the key and the author. */
 void deletions_add(struct deletions *deletions,
-                   struct cs_view key,
+                   const struct kv_item *deleted,
                    uint64_t revision,
                    enum change_reason reason);
 /* Removes the tombstone of a key that is created again. Returns its revision; 0: none. */
@@ -48,8 +51,16 @@ bool deletions_next(const struct deletions *deletions,
 
 /* ---- as records (record.h) --------------------------------------------------------- */
 
-void deletions_save(const struct deletions *deletions, struct cs_buffer *out);
-/* Records must arrive in order of revision. False: the record is damaged. */
-bool deletions_load(struct deletions *deletions, struct cs_view fields);
+/* With NULL for `numbers`, the records name no authors. */
+void deletions_save(const struct deletions *deletions,
+                    struct author_numbers *numbers,
+                    struct cs_buffer *out);
+/*
+ * Records must arrive in order of revision. `authors` has those of the snapshot so far, in the order
+ * of their numbers. False: the record is damaged.
+ */
+bool deletions_load(struct deletions *deletions,
+                    struct cs_view fields,
+                    const struct author_list *authors);
 
 #endif

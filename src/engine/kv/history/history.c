@@ -181,6 +181,7 @@ static inline struct header header_of(const struct history_change *change)
         .is_wide = (created_age | modified_age | old.version) > UINT32_MAX,
         .has_ttl = change->item->ttl_ms != 0,
         .has_old_extras = extras_bytes(change->old) > 0,
+        .has_authors = change->item->author != NULL || change->old->author != NULL,
         .is_erased = change->is_old_value_erased,
     };
 }
@@ -205,6 +206,11 @@ static inline struct header *add_record(struct history *history,
     }
     if (header->has_ttl) {
         memcpy(record + ttl_offset(header), &change->item->ttl_ms, sizeof(uint64_t));
+    }
+    if (header->has_authors) {
+        const struct author_pair authors = {author_hold(change->item->author),
+                                            author_hold(change->old->author)};
+        memcpy(record + authors_offset(header), &authors, sizeof authors);
     }
     if (header->has_own_extras) {
         put_extras(record + extras_offset(header), change->old);
@@ -406,10 +412,12 @@ struct history_record history_read_old(const struct history *history, uint64_t p
 {
     const struct header *header = get_header(history, position);
     const struct numbers old = header_numbers(header);
-    struct history_record record = {.revision = header->revision,
-                                    .time_ms = header->time_ms,
-                                    .reason = (enum change_reason)header->reason,
-                                    .item.key = header_key(header)};
+    const struct author_pair authors = header_authors(header);
+    struct history_record record = {
+        .revision = header->revision,
+        .time_ms = header->time_ms,
+        .reason = (enum change_reason)header->reason,
+        .item = {.key = header_key(header), .author = authors.of_change}};
     if (record.reason == REASON_WRITTEN) {
         record.item.value.bytes = header->value_bytes;
         record.item.created_revision = old.version > 0 ? old.created : header->revision;
@@ -428,7 +436,8 @@ struct history_record history_read_old(const struct history *history, uint64_t p
     record.old = (struct kv_item){.key = record.item.key,
                                   .created_revision = old.created,
                                   .modified_revision = old.modified,
-                                  .version = old.version};
+                                  .version = old.version,
+                                  .author = authors.of_old_item};
     record.is_old_value_lost = !read_old_value(header, &record.old);
     if (!record.is_old_value_lost && header_is_erased(history, header)) {
         record.old.value = view_of(NULL, 0);

@@ -80,9 +80,9 @@ struct history_record {
     uint64_t revision;
     uint64_t time_ms; // log time
     enum change_reason reason;
-    struct kv_item item;      // the new item; of a deleted one, only the key
+    struct kv_item item;      // the new item; of a deleted one, the key and the author
     struct kv_item old;       // the item before the change; all 0 if the key was created
-    bool is_old_value_lost;   // `old` has only its key, its revisions and its version
+    bool is_old_value_lost;   // `old` has only its key, revisions, version and author
     bool is_old_value_erased; // and therefore lost; `old` has all other fields
     bool is_value_erased;     // `item` has no value
     // Of a creation: the key's tombstone, which it has replaced (deletions.h). 0: none.
@@ -92,7 +92,7 @@ struct history_record {
 
 /*
  * The input of history_append(). The fields are those of a record, with the items borrowed. Of
- * `item` it needs the key, the TTL and value.bytes.
+ * `item` it needs the key, the TTL, the author and value.bytes.
  */
 struct history_change {
     uint64_t revision;
@@ -166,7 +166,7 @@ uint64_t history_find_after(const struct history *history, uint64_t revision);
 bool history_is_skipped(const struct history *history, uint64_t revision);
 /* These take a position from `first` up to and excluding `end`. */
 struct history_record history_read(const struct history *history, uint64_t position);
-/* Cheaper: of the new item it yields only the key, the revisions, the TTL and value.bytes. */
+/* Cheaper: the new item has no lease and no owner, and of its value only the size. */
 struct history_record history_read_old(const struct history *history, uint64_t position);
 uint64_t history_revision(const struct history *history, uint64_t position);
 struct cs_view history_key(const struct history *history, uint64_t position);

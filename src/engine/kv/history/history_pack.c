@@ -22,13 +22,20 @@ enum {
     IS_LOST_AT,
     FIXED_BYTES,
 };
-enum { HAS_DEADLINE = 128 };   // in the byte of the reason
+enum { HAS_AUTHORS = 64, HAS_DEADLINE = 128 }; // in the byte of the reason
+enum { IS_CHILD_AT = 4, AUTHOR_HEAD_BYTES };
 enum { LOST = 1, ERASED = 2 }; // at IS_LOST_AT
+
+static bool has_authors(const struct history_record *record)
+{
+    return record->item.author != NULL || record->old.author != NULL;
+}
 
 static size_t packed_bytes(const struct history_record *record)
 {
     return FIXED_BYTES + record->item.key.bytes + record->old.value.bytes +
-           record->old.owner.bytes;
+           record->old.owner.bytes + (has_authors(record) ? 2 * AUTHOR_HEAD_BYTES : 0) +
+           author_name(record->item.author).bytes + author_name(record->old.author).bytes;
 }
 
 struct history_span
@@ -42,6 +49,13 @@ history_span_before(const struct history *history, uint64_t end, size_t bytes)
     span.floor = span.first > history->first ? history_revision(history, span.first - 1)
                                              : history->floor;
     return span;
+}
+
+static uint8_t *pack_author(const struct author *author, uint8_t *to)
+{
+    store_u32(to, (uint32_t)author_name(author).bytes);
+    to[IS_CHILD_AT] = author != NULL && author->team != author;
+    return store_view(to + AUTHOR_HEAD_BYTES, author_name(author));
 }
 
 static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
@@ -65,13 +79,16 @@ static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
     for (size_t i = 0; i < SIZES; i++) {
         store_u32(to + SIZES_AT + 4 * i, (uint32_t)sizes[i]);
     }
-    to[REASON_AT] = (uint8_t)(record->reason | (old->deadline_ms > 0 ? HAS_DEADLINE : 0));
+    to[REASON_AT] = (uint8_t)(record->reason | (old->deadline_ms > 0 ? HAS_DEADLINE : 0) |
+                              (has_authors(record) ? HAS_AUTHORS : 0));
     to[DELETED_REASON_AT] = (uint8_t)record->deleted_reason;
     to[IS_LOST_AT] = record->is_old_value_erased ? ERASED
                      : record->is_old_value_lost ? LOST
                                                  : 0;
-    return store_view(store_view(store_view(to + FIXED_BYTES, item->key), old->value),
-                      old->owner);
+    to = store_view(store_view(store_view(to + FIXED_BYTES, item->key), old->value),
+                    old->owner);
+    return has_authors(record) ? pack_author(old->author, pack_author(item->author, to))
+                               : to;
 }
 
 void history_pack(const struct history *history,
@@ -101,7 +118,7 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
         return false;
     }
     const uint8_t *at = take_view(rest, FIXED_BYTES).data;
-    const uint8_t reason = at[REASON_AT] % HAS_DEADLINE;
+    const uint8_t reason = at[REASON_AT] % HAS_AUTHORS;
     for (size_t i = 0; i < WORDS; i++) {
         words[i] = load_u64(at + 8 * i);
     }
@@ -142,6 +159,37 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
            words[OLD_MODIFIED] <= out->revision;
 }
 
+/* The caller releases *out_author. */
+static bool
+take_author(struct authors *authors, struct cs_view *rest, struct author **out_author)
+{
+    if (rest->bytes < AUTHOR_HEAD_BYTES ||
+        load_u32(rest->data) > rest->bytes - AUTHOR_HEAD_BYTES) {
+        return false;
+    }
+    const uint8_t *head = take_view(rest, AUTHOR_HEAD_BYTES).data;
+    const struct cs_view name = take_view(rest, load_u32(head));
+    *out_author = authors_take(authors, name, head[IS_CHILD_AT] != 0);
+    return *out_author != NULL || name.bytes == 0;
+}
+
+static void append(struct history *history, const struct history_record *record)
+{
+    const struct history_change change = {
+        .revision = record->revision,
+        .time_ms = record->time_ms,
+        .item = &record->item,
+        .old = &record->old,
+        .deleted_revision = record->deleted_revision,
+        .is_old_value_lost = record->is_old_value_lost && !record->is_old_value_erased,
+        .is_old_value_erased = record->is_old_value_erased,
+        .reason = record->reason,
+        .deleted_reason = record->deleted_reason};
+    if (record->revision > history->floor) {
+        (void)history_append(history, &change);
+    }
+}
+
 void history_unpack_begin(struct kv *kv, uint64_t floor)
 {
     history_forget(&kv->history, floor);
@@ -155,6 +203,8 @@ bool history_unpack(struct kv *kv,
     uint64_t revision = floor;
     struct history_record record;
     while (records.bytes > 0) {
+        const bool has_names =
+            records.bytes > REASON_AT && (records.data[REASON_AT] & HAS_AUTHORS) != 0;
         if (!take_record(&records, &record) || record.revision < revision ||
             record.revision > last_revision) {
             return false;
@@ -163,18 +213,17 @@ bool history_unpack(struct kv *kv,
             kv->history.jump_end = record.revision - 1;
         }
         revision = record.revision;
-        const struct history_change change = {
-            .revision = revision,
-            .time_ms = record.time_ms,
-            .item = &record.item,
-            .old = &record.old,
-            .deleted_revision = record.deleted_revision,
-            .is_old_value_lost = record.is_old_value_lost && !record.is_old_value_erased,
-            .is_old_value_erased = record.is_old_value_erased,
-            .reason = record.reason,
-            .deleted_reason = record.deleted_reason};
-        if (revision > kv->history.floor) {
-            (void)history_append(&kv->history, &change);
+        const bool is_whole =
+            !has_names ||
+            (take_author(&kv->items.authors, &records, &record.item.author) &&
+             take_author(&kv->items.authors, &records, &record.old.author));
+        if (is_whole) {
+            append(&kv->history, &record);
+        }
+        author_release(record.item.author);
+        author_release(record.old.author);
+        if (!is_whole) {
+            return false;
         }
     }
     if (last_revision > revision) { // no write has followed the jump

@@ -10,6 +10,8 @@
  *   1 byte each   enum change_reason of the change, and of the tombstone; 1: the old value is lost,
  *                 2: it is erased
  *   then          the key, the old value, the old owner
+ *   then, if 64 is added to the reason: the authors of the change and of the old item, each as the
+ *                 size of its name (4), 1 for a child token (1), and the name, which may be empty
  *
  * A creation has version 0, and `modified` is the revision of the key's tombstone, or 0. A record
  * with a deadline has 128 added to its reason, which tells the deadline from a lease.
@@ -23,8 +25,8 @@
 #include "engine/kv/history/history.h"
 
 enum {
-    HISTORY_PACKED_BYTES_MAX =
-        128 + 2 * LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES, // of one record
+    HISTORY_PACKED_BYTES_MAX = 128 + 2 * (LIMIT_KEY_BYTES + LIMIT_ACCOUNT_NAME_BYTES) +
+                               LIMIT_VALUE_BYTES, // of one record
     HISTORY_PACKED_PER_BYTE =
         2, // a packed record is at most so many times its size in memory
 };

@@ -1,7 +1,7 @@
 /*
  * history_store.h - the records of the history in memory, for history*.c and revision_view.c.
  *
- *   record:    struct header, key or its address, [struct numbers], [new TTL], [extras]
+ *   record:    struct header, key or its address, [struct numbers], [new TTL], [authors], [extras]
  *   old value: value, [extras]
  *   extras:    struct extras, the owner's key
  *
@@ -53,6 +53,12 @@ struct header {
     uint64_t is_key_apart : 1;   // in the old item, and once that is freed, in the heap
     uint64_t is_spared : 1;      // the old value stays until its put is freed
     uint64_t is_erased : 1;      // the old value must not be read
+    uint64_t has_authors : 1;
+};
+
+struct author_pair { // references (authors.h); each may be NULL
+    struct author *of_change;
+    struct author *of_old_item;
 };
 
 struct numbers { // of the old item
@@ -128,9 +134,25 @@ static inline size_t ttl_offset(const struct header *header)
     return numbers_offset(header) + (header->is_wide ? sizeof(struct numbers) : 0);
 }
 
-static inline size_t extras_offset(const struct header *header)
+static inline size_t authors_offset(const struct header *header)
 {
     return ttl_offset(header) + (header->has_ttl ? sizeof(uint64_t) : 0);
+}
+
+static inline size_t extras_offset(const struct header *header)
+{
+    return authors_offset(header) +
+           (header->has_authors ? sizeof(struct author_pair) : 0);
+}
+
+static inline struct author_pair header_authors(const struct header *header)
+{
+    struct author_pair authors = {0};
+    if (header->has_authors) {
+        memcpy(&authors, (const uint8_t *)header + authors_offset(header),
+               sizeof authors);
+    }
+    return authors;
 }
 
 static inline size_t align_record(size_t bytes)

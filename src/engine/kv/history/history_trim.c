@@ -106,6 +106,10 @@ static uint64_t free_record(struct history *history)
         free(*(void **)(header + 1));
         history->apart_bytes -= header->key_bytes;
     }
+    if (header->has_authors) {
+        author_release(header_authors(header).of_change);
+        author_release(header_authors(header).of_old_item);
+    }
     size_t bytes = extras_offset(header);
     bytes = align_record(bytes +
                          (header->has_own_extras ? extras_bytes_at(header, bytes) : 0));

@@ -31,7 +31,8 @@ void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision)
     if (key.bytes > LIMIT_KEY_BYTES) {
         deletions_forget(&kv->deletions, revision);
     } else if (revision > kv->deletions.forgotten) {
-        deletions_add(&kv->deletions, key, revision, REASON_DELETED);
+        deletions_add(&kv->deletions, &(struct kv_item){.key = key}, revision,
+                      REASON_DELETED);
     }
 }
 
@@ -52,7 +53,7 @@ kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark, uint64_t forgo
 struct cs_digest kv_import_digest(const struct kv *kv)
 {
     struct cs_buffer records = {0};
-    deletions_save(&kv->deletions, &records);
+    deletions_save(&kv->deletions, NULL, &records);
     struct cs_digest digest = kv_digest(kv);
     digest_add(&digest, digest_128(records.data, records.bytes, kv->deletions.forgotten));
     buffer_fini(&records);

@@ -12,6 +12,7 @@ struct kv_load {
     struct kv *kv;
     struct item *last;          // items arrive mostly in key order
     uint64_t totals[KV_TOTALS]; // as announced by the first record
+    struct author_list authors;
     bool has_totals;
     bool has_deletions;  // the records cover tombstones, even if there are none
     const char *refusal; // NULL: none so far
@@ -49,6 +50,9 @@ static bool load_item(struct kv_load *load, const struct state_record *record)
     if (!kv_record_take_item(record, &item) || item.created_revision == 0 ||
         item.created_revision > item.modified_revision ||
         item.modified_revision > load->kv->revision) {
+        return false;
+    }
+    if (!author_list_find(&load->authors, item.author_number, &item.author)) {
         return false;
     }
     if (item.lease != 0) {
@@ -122,6 +126,8 @@ static bool load_later(struct kv_load *load, const struct state_record *record)
     case KV_LATER_ROLE:
     case KV_LATER_ACCOUNT:
         return kv->level >= LEVEL_ACCOUNTS && accounts_load(kv, fields);
+    case KV_LATER_AUTHOR:
+        return authors_load(&kv->items.authors, fields, &load->authors);
     case KV_LATER_LEASE:
         return load_lease(&kv->items.leases, fields);
     case KV_LATER_LEASED:
@@ -152,7 +158,7 @@ static const char *load_record(struct kv_load *load, const struct state_record *
         is_valid = load_item(load, record);
         break;
     case KV_RECORD_DELETION:
-        is_valid = deletions_load(&load->kv->deletions, record->fields);
+        is_valid = deletions_load(&load->kv->deletions, record->fields, &load->authors);
         load->has_deletions = true;
         break;
     case KV_RECORD_TXNS:
@@ -188,6 +194,7 @@ static bool is_complete(const struct kv_load *load)
     state_count(load->kv, totals);
     return memcmp(totals, load->totals, sizeof(totals)) == 0 &&
            load->kv->items.leases.expected_count == 0 &&
+           (load->kv->level >= LEVEL_AUTHORS || load->authors.references.bytes == 0) &&
            (load->kv->level >= LEVEL_ETCD || !state_has_etcd(load->kv));
 }
 
@@ -197,6 +204,7 @@ const char *kv_load_end(struct kv_load **load, struct kv **out_kv)
     if (refusal == NULL && !is_complete(*load)) {
         refusal = "records are missing in it, or their digest is wrong";
     }
+    author_list_fini(&(*load)->authors);
     if (refusal != NULL) {
         kv_destroy(&(*load)->kv);
     } else {

@@ -9,7 +9,10 @@ enum {
     EXPIRING_WORDS = 7,
     LEASED_WORDS = 6,
     LEASE_WORDS = 5,
+    AUTHOR_BYTES = 4,
 };
+
+#define HAS_AUTHOR (UINT32_C(1) << 31) // in the size of a key
 
 /* Appends the header and the words, and returns the space for `data_bytes` after them. */
 static uint8_t *put_words(struct cs_buffer *out,
@@ -87,26 +90,46 @@ bool kv_record_take_mixed(struct cs_view fields,
 
 void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item)
 {
+    const size_t author_bytes = item->author_number != 0 ? AUTHOR_BYTES : 0;
+    const uint32_t key_size =
+        (uint32_t)item->key.bytes | (author_bytes > 0 ? HAS_AUTHOR : 0);
     const uint64_t words[EXPIRING_WORDS] = {
-        item->created_revision, item->modified_revision, item->version,     item->ttl_ms,
-        item->deadline_ms,      item->key.bytes,         item->owner.bytes,
+        item->created_revision, item->modified_revision, item->version,
+        item->ttl_ms,           item->deadline_ms,       key_size,
+        item->owner.bytes,
     };
-    size_t bytes = item->key.bytes + item->owner.bytes + item->value.bytes;
+    size_t bytes = author_bytes + item->key.bytes + item->owner.bytes + item->value.bytes;
     uint8_t *at = NULL;
     if (item->lease != 0) {
-        const uint64_t leased[LEASED_WORDS] = {
-            KV_LATER_LEASED, words[0], words[1], words[2], item->lease, item->key.bytes};
+        const uint64_t leased[LEASED_WORDS] = {KV_LATER_LEASED, words[0],    words[1],
+                                               words[2],        item->lease, key_size};
         at = put_words(out, KV_RECORD_LATER, leased, LEASED_WORDS, bytes);
     } else if (item->ttl_ms > 0 || item->owner.bytes > 0) {
         at = put_words(out, KV_RECORD_EXPIRING, words, EXPIRING_WORDS, bytes);
     } else {
         at = put_words(out, KV_RECORD_ITEM, words, ITEM_WORDS, KEY_SIZE_BYTES + bytes);
-        store_u32(at, (uint32_t)item->key.bytes);
+        store_u32(at, key_size);
         at += KEY_SIZE_BYTES;
     }
-    at = store_view(at, item->key);
+    if (author_bytes > 0) {
+        store_u32(at, item->author_number);
+    }
+    at = store_view(at + author_bytes, item->key);
     at = store_view(at, item->owner);
     (void)store_view(at, item->value);
+}
+
+/* Removes the author's mark from a key's size, and its number from `data`, if both are there. */
+static uint32_t take_author(uint64_t *key_size, struct cs_view *data)
+{
+    if ((*key_size & HAS_AUTHOR) == 0 || data->bytes < AUTHOR_BYTES ||
+        load_u32(data->data) == 0) {
+        return 0;
+    }
+    const uint32_t number = load_u32(data->data);
+    *key_size -= HAS_AUTHOR;
+    *data = view_of(data->data + AUTHOR_BYTES, data->bytes - AUTHOR_BYTES);
+    return number;
 }
 
 static bool take_leased(struct cs_view fields, struct kv_item *out_item)
@@ -117,6 +140,7 @@ static bool take_leased(struct cs_view fields, struct kv_item *out_item)
         return false;
     }
     uint64_t key_bytes = words[5];
+    const uint32_t author_number = take_author(&key_bytes, &data);
     if (key_bytes < 1 || key_bytes > LIMIT_KEY_BYTES || key_bytes > data.bytes ||
         data.bytes - key_bytes > LIMIT_VALUE_BYTES) {
         return false;
@@ -126,6 +150,7 @@ static bool take_leased(struct cs_view fields, struct kv_item *out_item)
         .modified_revision = words[2],
         .version = words[3],
         .lease = words[4],
+        .author_number = author_number,
         .key = view_of(data.data, key_bytes),
         .value = view_of(data.data + key_bytes, data.bytes - key_bytes),
     };
@@ -151,6 +176,7 @@ bool kv_record_take_item(const struct state_record *record, struct kv_item *out_
         key_bytes = load_u32(data.data);
         data = view_of(data.data + KEY_SIZE_BYTES, data.bytes - KEY_SIZE_BYTES);
     }
+    const uint32_t author_number = take_author(&key_bytes, &data);
     if (key_bytes < 1 || key_bytes > LIMIT_KEY_BYTES || owner_bytes > LIMIT_KEY_BYTES ||
         key_bytes + owner_bytes > data.bytes ||
         data.bytes - key_bytes - owner_bytes > LIMIT_VALUE_BYTES) {
@@ -162,6 +188,7 @@ bool kv_record_take_item(const struct state_record *record, struct kv_item *out_
         .version = words[2],
         .ttl_ms = words[3],
         .deadline_ms = words[4],
+        .author_number = author_number,
         .key = view_of(data.data, key_bytes),
         .owner = view_of(data.data + key_bytes, owner_bytes),
         .value = view_of(data.data + key_bytes + owner_bytes,

@@ -12,7 +12,8 @@
  * EXPIRING  an item with a TTL or an owner: created, modified, version, ttl (ms), deadline
  *           (log time, ms), bytes of the key, bytes of the owner; key; owner; value
  * RESPONSE  the response for an idempotency key: the words of idempotency.c; key; results
- * DELETION  revision, enum change_reason, highest revision of a discarded tombstone; key
+ * DELETION  revision, enum change_reason (4), its author's number or 0 (4), highest revision of a
+ *           discarded tombstone; key
  * TXNS      all members support transactions; highest revision of a discarded tombstone
  * LATER     one of these, told apart by the first field:
  *   LEVEL   the cluster level, from 2 on; TXNS alone means level 1
@@ -29,6 +30,10 @@
  *   ACCOUNT 2^16 + 7; id, generation, 1 for no_password, number of roles; name; hash; roles
  *           In these two, each text has its length (4) before it, and a zero byte after it.
  *   SUSPENDED  2^16 + 8; the rest as in USER: a user that awaits its confirmation (U16)
+ *   AUTHOR  2^16 + 9; its number, counted from 1; 1 for a child token; name
+ *
+ * An ITEM, EXPIRING or LEASED with an author has 2^31 added to the bytes of its key, and the author's
+ * number (4) before the key. An AUTHOR precedes the first record that names it.
  *
  * AUTH, the roles and the accounts follow the users, in this order.
  * TOTALS comes first. LEVEL, USERS, the users and the sessions (by last use) follow in this order,
@@ -72,6 +77,7 @@ enum { // any other kind is a level
     KV_LATER_ROLE,
     KV_LATER_ACCOUNT,
     KV_LATER_SUSPENDED,
+    KV_LATER_AUTHOR,
     KV_LATER_END, // follows the last kind
 };
 
@@ -114,7 +120,7 @@ bool kv_record_take_mixed(struct cs_view fields,
                           size_t count,
                           struct cs_view *out_data);
 
-/* Appends an ITEM, EXPIRING or LEASED record. */
+/* Appends an ITEM, EXPIRING or LEASED record. Of the author it needs only the number. */
 void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item);
 /* Reads any of them. The views point into the record. False: it is malformed. */
 bool kv_record_take_item(const struct state_record *record, struct kv_item *out_item);

@@ -20,6 +20,7 @@
 
 struct save {
     struct cs_buffer *out;
+    struct author_numbers authors;
     uint64_t revision;          // at the start
     struct cs_buffer kept;      // records of all but the items, made at the start
     struct cs_view kept_left;   // the part of them that is not in `out` yet
@@ -36,6 +37,10 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     CHECK(kv->save == NULL);
     struct save *save = alloc_zeroed(1, sizeof(*save));
     save->out = out;
+    save->authors = (struct author_numbers){.out = out, .save = ++kv->save_count};
+    uint64_t totals[KV_TOTALS];
+    state_count(kv, totals);
+    kv_record_put_words(out, KV_RECORD_TOTALS, totals, KV_TOTALS);
     save->revision = kv->revision;
     save->item_sum = kv->items.sum;
     save->lease_sum = kv->items.leases.sum;
@@ -59,27 +64,25 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     sessions_save(&kv->sessions, &save->kept);
     idempotency_save(&kv->idempotency, &save->kept);
     if (kv->level >= LEVEL_FIRST) { // false only before any level, or in old logs
-        deletions_save(&kv->deletions, &save->kept);
+        deletions_save(&kv->deletions, &save->authors, &save->kept);
         kv_record_put_words(&save->kept, KV_RECORD_TXNS, &kv->deletions.forgotten, 1);
     }
     save->kept_left = view_of_buffer(&save->kept);
     kv->save = save;
-    kv->save_count++;
-    uint64_t totals[KV_TOTALS];
-    state_count(kv, totals);
-    kv_record_put_words(out, KV_RECORD_TOTALS, totals, KV_TOTALS);
 }
 
 /* The digest is computed from the bytes in `out`, not from those in the table. */
 static void append_item(struct save *save, const struct item *item)
 {
-    size_t at = save->out->bytes;
     struct kv_item view = item_view(item);
+    view.author_number = author_save(view.author, &save->authors);
+    size_t at = save->out->bytes;
     kv_record_put_item(save->out, &view);
     struct cs_view rest = view_of(save->out->data + at, save->out->bytes - at);
     struct state_record record = {0};
     CHECK(state_record_take(&rest, &record));
     CHECK(kv_record_take_item(&record, &view));
+    view.author = item_author(item);
     digest_subtract(&save->item_sum, item_digest(&view));
 }
 
@@ -186,8 +189,8 @@ enum kv_save_step kv_save_next(struct kv *kv, size_t bytes)
     if (done_bytes >= bytes || !append_items(kv, bytes - done_bytes)) {
         return KV_SAVE_MORE;
     }
-    bool is_valid =
-        is_zero(save->item_sum) && is_zero(save->lease_sum) && is_zero(save->kept_sum);
+    bool is_valid = is_zero(save->item_sum) && is_zero(save->lease_sum) &&
+                    is_zero(save->kept_sum) && !save->authors.is_corrupted;
     kv_save_abandon(kv);
     return is_valid ? KV_SAVE_DONE : KV_SAVE_DAMAGED;
 }

@@ -6,6 +6,7 @@
  *   key bytes, value bytes, created, modified, version, H(key), H(value)
  *   and, if it has a TTL or an owner: ttl, deadline, owner's key bytes, H(owner's key)
  *   or, if it has a lease: its id
+ * If it has an author, the digest of that name is added to the low half of H(key).
  * Each write subtracts the old item's digest from the sum and adds the new one's.
  *
  * Renewing or deleting a key takes the same time for any size of value. For that, a large value is
@@ -51,9 +52,9 @@ bool item_has_expiry_space(const struct item *item)
     return expiry_bytes(item->value_bytes, item->has_expiry) > 0;
 }
 
-static size_t cell_bytes(size_t key_bytes, size_t value_bytes, bool has_expiry)
+static size_t cell_bytes(size_t value_offset, size_t value_bytes, bool has_expiry)
 {
-    return expiry_bytes(value_bytes, has_expiry) + sizeof(struct item) + key_bytes +
+    return expiry_bytes(value_bytes, has_expiry) + sizeof(struct item) + value_offset +
            value_bytes + (value_bytes > LARGE_BYTES ? sizeof(struct cs_digest) : 0);
 }
 
@@ -62,9 +63,10 @@ void items_release(struct items *items, struct item *item)
     if (item_is_kept(item)) {
         items->kept_bytes -= sizeof *item + item->key_bytes + item->value_bytes;
     }
+    author_release(item_author(item));
     void *cell = (uint8_t *)item - expiry_bytes(item->value_bytes, item->has_expiry);
     cells_give(&items->cells, cell,
-               cell_bytes(item->key_bytes, item->value_bytes, item->has_expiry));
+               cell_bytes(item_value_offset(item), item->value_bytes, item->has_expiry));
 }
 
 /* The item has left the table. */
@@ -207,7 +209,7 @@ digest_with(const struct kv_item *item, struct cs_digest key, struct cs_digest v
     words[count++] = item->modified_revision;
     words[count++] = item->version;
     words[count++] = key.high;
-    words[count++] = key.low;
+    words[count++] = key.low + (item->author != NULL ? item->author->digest : 0);
     words[count++] = value.high;
     words[count++] = value.low;
     if (item->lease != 0) {
@@ -236,7 +238,7 @@ static struct cs_digest digest_quickly(const struct item *item, struct cs_digest
     if (item->value_bytes <= LARGE_BYTES) {
         value = hash(item_value(item));
     } else {
-        memcpy(&value, item->bytes + item->key_bytes + item->value_bytes, sizeof value);
+        memcpy(&value, item_value(item).data + item->value_bytes, sizeof value);
     }
     const struct kv_item view = item_view(item);
     return digest_with(&view, key, value);
@@ -259,6 +261,9 @@ static void count_in(struct items *items, const struct item *item, struct cs_dig
     items->count += 1;
     items->has_had_long_key |= item->key_bytes > LIMIT_SHORT_KEY_BYTES;
     items->bytes += count_bytes(item);
+    if (item->has_author) {
+        author_count_in(item_author(item), count_bytes(item));
+    }
 }
 
 /* Returns H(key), for count_in(). */
@@ -268,28 +273,29 @@ static struct cs_digest count_out(struct items *items, const struct item *item)
     digest_subtract(&items->sum, digest_quickly(item, key));
     items->count -= 1;
     items->bytes -= count_bytes(item);
+    if (item->has_author) {
+        author_count_out(item_author(item), count_bytes(item));
+    }
     return key;
 }
 
 /* ---- changes ----------------------------------------------------------------------- */
 
 static struct item *
-allocate(struct items *items, size_t key_bytes, size_t value_bytes, bool has_expiry)
+allocate(struct items *items, size_t value_offset, size_t value_bytes, bool has_expiry)
 {
-    CHECK(key_bytes >= 1);
-    CHECK(key_bytes <= LIMIT_KEY_BYTES);
     CHECK(value_bytes <= LIMIT_VALUE_BYTES);
     enum cell_kind kind =
         expiry_bytes(value_bytes, has_expiry) > 0 ? CELL_EXPIRY_AND_ITEM : CELL_ITEM;
-    uint8_t *memory =
-        cells_take(&items->cells, kind, cell_bytes(key_bytes, value_bytes, has_expiry));
+    uint8_t *memory = cells_take(&items->cells, kind,
+                                 cell_bytes(value_offset, value_bytes, has_expiry));
     memset(memory, 0, expiry_bytes(value_bytes, has_expiry));
     return (struct item *)(void *)(memory + expiry_bytes(value_bytes, has_expiry));
 }
 
 static void set_value(struct item *item, struct cs_view value)
 {
-    uint8_t *to = item->bytes + item->key_bytes;
+    uint8_t *to = item->bytes + item_value_offset(item);
     item->value_bytes = (uint32_t)value.bytes;
     store_view(to, value);
     if (value.bytes > LARGE_BYTES) {
@@ -300,16 +306,24 @@ static void set_value(struct item *item, struct cs_view value)
 
 static struct item *copy(struct items *items, const struct kv_item *from)
 {
-    struct item *item =
-        allocate(items, from->key.bytes, from->value.bytes, item_needs_expiry(from));
+    const size_t author_bytes = from->author != NULL ? sizeof(struct author *) : 0;
+    CHECK(from->key.bytes >= 1);
+    CHECK(from->key.bytes <= LIMIT_KEY_BYTES);
+    struct item *item = allocate(items, from->key.bytes + author_bytes, from->value.bytes,
+                                 item_needs_expiry(from));
     *item = (struct item){
         .created_revision = from->created_revision,
         .modified_revision = from->modified_revision,
         .version = from->version,
         .key_bytes = (uint16_t)from->key.bytes,
         .has_expiry = item_needs_expiry(from),
+        .has_author = author_hold(from->author) != NULL,
     };
     memcpy(item->bytes, from->key.data, from->key.bytes);
+    if (item->has_author) {
+        memcpy(item->bytes + item->key_bytes, (const void *)&from->author,
+               sizeof(struct author *));
+    }
     set_value(item, from->value);
     if (item->has_expiry) {
         *item_expiry(item) = (struct expiry){.ttl_ms = from->ttl_ms,
@@ -368,8 +382,9 @@ void items_relink(struct items *items, struct item *old, struct item *moved)
 /* Reallocates the item for a value of another length. */
 static struct item *resize(struct items *items, struct item *old, size_t value_bytes)
 {
-    struct item *item = allocate(items, old->key_bytes, value_bytes, false);
-    memcpy(item, old, sizeof(*item) + old->key_bytes);
+    struct item *item = allocate(items, item_value_offset(old), value_bytes, false);
+    memcpy(item, old, sizeof(*item) + item_value_offset(old));
+    (void)author_hold(item_author(item));
     take_place(items, old, item);
     release_or_keep(items, old);
     return item;

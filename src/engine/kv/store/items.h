@@ -11,6 +11,7 @@
 #include "base/work.h"
 #include "engine/kv/kv.h"
 #include "engine/kv/memory/cells.h"
+#include "engine/kv/store/authors.h"
 #include "engine/kv/store/expiry.h"
 #include "engine/kv/store/hash_index.h"
 #include "engine/kv/store/item_tree.h"
@@ -25,9 +26,10 @@ struct item {
     struct item *next_in_bucket;
     uint32_t value_bytes;
     uint16_t key_bytes;
-    bool has_expiry; // a struct expiry precedes the item
+    bool has_expiry : 1; // a struct expiry precedes the item
+    bool has_author : 1;
     uint8_t removal; // enum change_reason; not 0: marked (pace.h)
-    uint8_t bytes[]; // of the key, then of the value
+    uint8_t bytes[]; // the key, the author's address if it has one, the value
 };
 
 // An item's size without the index. kv_bytes() uses it, so that a state fits the same memory limit
@@ -44,6 +46,7 @@ struct items {
     struct cells cells;
     struct expiries expiries;
     struct leases leases;
+    struct authors authors;
     // This item is not freed when it is removed or replaced. It keeps its key and value until
     // items_release(), and gets the tag as its created_revision.
     const struct item *kept;
@@ -82,9 +85,24 @@ static inline struct cs_view item_key(const struct item *item)
     return view_of(item->bytes, item->key_bytes);
 }
 
+/* NULL: it has none. */
+static inline struct author *item_author(const struct item *item)
+{
+    struct author *author = NULL;
+    if (item->has_author) {
+        memcpy((void *)&author, item->bytes + item->key_bytes, sizeof(struct author *));
+    }
+    return author;
+}
+
+static inline size_t item_value_offset(const struct item *item)
+{
+    return item->key_bytes + (item->has_author ? sizeof(struct author *) : 0);
+}
+
 static inline struct cs_view item_value(const struct item *item)
 {
-    return view_of(item->bytes + item->key_bytes, item->value_bytes);
+    return view_of(item->bytes + item_value_offset(item), item->value_bytes);
 }
 
 static inline bool item_is_kept(const struct item *item)
@@ -149,6 +167,7 @@ static inline struct kv_item item_view(const struct item *item)
         .deadline_ms = expiry->deadline_ms,
         .owner = expiry->owner == NULL ? view_of(NULL, 0) : owner_key(expiry->owner),
         .lease = expiry->owner == NULL ? expiry->lease : 0,
+        .author = item_author(item),
     };
 }
 
@@ -173,7 +192,7 @@ uint64_t items_count_bytes(uint64_t count, uint64_t bytes);
 /* Adds a copy. The key must be new. */
 struct item *items_create(struct items *items, const struct kv_item *item);
 /* The next three functions may move the item, and return its new address. */
-/* Sets the value of an item that has no TTL, owner or lease. */
+/* Sets the value of an item that has no TTL, owner or lease, and keeps its author. */
 struct item *items_update(struct items *items,
                           struct item *item,
                           struct cs_view value,

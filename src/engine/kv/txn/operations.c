@@ -137,6 +137,7 @@ static enum cs_status write(struct kv *kv, struct change *change, struct kv_item
     kv->revision = change->revision;
     to->created_revision = is_new ? change->revision : change->item->created_revision;
     to->modified_revision = change->revision;
+    to->author = kv->author;
     to->version = is_new ? 1 : change->item->version + 1;
     change->item = state_put(kv, change->item, to);
     return is_new ? CS_CREATED : CS_UPDATED;
