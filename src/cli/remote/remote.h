@@ -33,6 +33,12 @@ struct keep_options { // of `member keep`
     const char *wait;
 };
 
+struct lock_options {
+    const char *period; // --every
+    const char *holders;
+    const char *value;
+};
+
 struct delivery_options { // of `sync` and `env`
     const char *wait;
     bool skips_invalid;
@@ -85,6 +91,7 @@ struct remote {
     struct endpoint preferred; // the node that did so; without a name: any
     struct token_rights rights;
     struct keep_options keep;
+    struct lock_options lock;
     struct delivery_options delivery;
     struct rollback_options rollback;
     struct import_options import;
