@@ -44,7 +44,7 @@ bool driver_result_is_outage(uint32_t result)
     return result >= CS_STATUS_COUNT
                ? result != DRIVER_GARBLED
                : status_is_retryable((enum cs_status)result) && result != CS_DISK_FULL &&
-                     result != CS_MEMORY_FULL;
+                     result != CS_MEMORY_FULL && result != CS_QUOTA_EXCEEDED;
 }
 
 const char *driver_result_text(uint32_t result)

@@ -71,7 +71,11 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
     X(CS_CHANGE_REFUSED, "change_refused", 409, NO, false,                          \
       "this change of members could stop the cluster")                              \
     X(CS_NOT_UNDOABLE, "not_undoable", 409, NO, false,                              \
-      "the history cannot hold the keys that this would delete")
+      "the history cannot hold the keys that this would delete")                    \
+    X(CS_QUOTA_EXCEEDED, "quota_exceeded", 507, NO, true,                           \
+      "this write would exceed the quota of this user, which it shares with its "   \
+      "parent or children, and was not applied. Delete keys, or ask an "            \
+      "administrator for a larger quota; `consens whoami` shows it")
 // clang-format on
 
 enum cs_status {

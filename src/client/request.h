@@ -55,11 +55,13 @@ struct consens_request {
     struct cs_buffer texts[REQUEST_TEXTS];
 };
 
-/* True if its caller wants this refusal at once, although it is retryable. */
+/* True if its caller gets this refusal at once, although it is retryable. */
 static inline bool request_ends_at(const struct consens_request *request,
                                    enum cs_status status)
 {
-    return request->fails_if_full && (status == CS_MEMORY_FULL || status == CS_DISK_FULL);
+    return status == CS_QUOTA_EXCEEDED ||
+           (request->fails_if_full &&
+            (status == CS_MEMORY_FULL || status == CS_DISK_FULL));
 }
 
 /* Creates a request for any operation (enum op). Ignores a key or value that it does not take. */

@@ -64,6 +64,7 @@ static struct failure find_known(enum cs_status status, enum credential_kind cre
         return FAILURE_OVERLOADED;
     case CS_DISK_FULL:
     case CS_MEMORY_FULL:
+    case CS_QUOTA_EXCEEDED:
         return FAILURE_NO_SPACE;
     case CS_TOO_LARGE:
         return FAILURE_TOO_LARGE;
