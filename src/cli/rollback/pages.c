@@ -181,8 +181,9 @@ static int write_page(struct undo_pages *pages,
     (void)remote_set_options(pages->remote, txn);
     consens_future_t *future = remote_send(pages->query.client, txn);
     const struct consens_answer *answer = consens_future_get(future);
-    const bool is_full =
-        answer->code == CONSENS_MEMORY_FULL || answer->code == CONSENS_DISK_FULL;
+    const bool is_full = answer->code == CONSENS_MEMORY_FULL ||
+                         answer->code == CONSENS_DISK_FULL ||
+                         answer->code == CONSENS_QUOTA_EXCEEDED;
     const int code = may_free && is_full ? FULL
                      : may_repeat && is_outdated(answer, count)
                          ? OUTDATED
