@@ -22,6 +22,7 @@ export CONSENS_CONFIG=$work/c.cfg
 
 # As one types it. The status goes to stderr, where example() takes it out.
 curl() { curl_as_on_terminal -w '%{stderr}[status %{http_code}]' "$@"; }
+mkdir "$work/bin" && ln -s "$consens" "$work/bin/consens" && PATH=$work/bin:$PATH
 
 # here_and_now TEXT: with the ports of this cluster.
 here_and_now() {
@@ -31,7 +32,7 @@ here_and_now() {
 # steady TEXT: without what differs from run to run: any node may be the first leader, and a node that has not
 # heard the leader for a moment names none.
 steady() { tr -d '\r' <<<"$1" | sed -e '/^Consens-Leader: n[123]$/d' -e 's/^\(Consens-Lag-Ms:\) [0-9]*$/\1 N/' \
-    -e 's/^\(Date:\) ..., .. ... .... ..:..:.. GMT$/\1 now/'; }
+    -e 's/^\(Date:\) ..., .. ... .... ..:..:.. GMT$/\1 now/' -e 's/\(already ran at\) 20.*/\1 TIME/'; }
 
 # example COMMAND EXPECTED. A refused request (503) changed nothing: it is sent again for a while.
 example() {

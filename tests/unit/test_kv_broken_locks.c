@@ -11,16 +11,19 @@
 
 enum { NOW_MS = 1000, TTL_MS = 30000 };
 
-#define MARKER "locks/a/" LOCK_MARKER
+#define MARKER      "locks/a/" LOCK_MARKER
+#define SEAT        "locks/a" LOCK_SEATS "7"
+#define SEAT_MARKER MARKER "/7"
 
 static void apply(struct kv *kv, uint32_t number, const char *key, uint64_t ttl_ms)
 {
     struct operation operation = {.number = number,
                                   .key = view_of_text(key),
                                   .ttl_ms = ttl_ms};
-    if (number == OP_PUT && view_is_text(operation.key, MARKER)) {
+    if (number == OP_PUT && view_begins_with(operation.key, view_of_text(MARKER))) {
         operation.value = view_of_text("30000");
-        operation.owner = view_of_text("locks/a");
+        operation.owner =
+            view_of_text(view_is_text(operation.key, MARKER) ? "locks/a" : SEAT);
     }
     const struct branch_size size = {.operation_count = 1};
     const struct branches branches = {.count = 1,
@@ -102,6 +105,20 @@ static void an_expiry_with_a_shortened_ttl_begins_a_grace(void **state)
     assert_int_equal(grace_at(*state, NOW_MS + 1), LOCK_GRACE_MS);
 }
 
+static void only_a_seat_that_is_taken_away_begins_a_grace_for_its_semaphore(void **state)
+{
+    const struct cs_view prefix = view_of_text("locks/a/");
+    apply(*state, OP_PUT, SEAT, TTL_MS);
+    apply(*state, OP_PUT, SEAT_MARKER, 0);
+    apply(*state, OP_TOUCH, SEAT_MARKER, TTL_MS);
+    apply(*state, OP_DELETE, SEAT, 0);
+    assert_int_equal(kv_lock_grace_ms(*state, prefix, NOW_MS), 0);
+    apply(*state, OP_PUT, SEAT, TTL_MS);
+    apply(*state, OP_PUT, SEAT_MARKER, 0);
+    apply(*state, OP_DELETE, SEAT, 0);
+    assert_int_equal(kv_lock_grace_ms(*state, prefix, NOW_MS), LOCK_GRACE_MS);
+}
+
 #define WITH_LOCK(test) cmocka_unit_test_setup_teardown(test, take_lock, destroy)
 
 int main(void)
@@ -112,6 +129,7 @@ int main(void)
         WITH_LOCK(a_release_begins_none),
         WITH_LOCK(a_waiter_that_gives_up_does_not_end_the_grace),
         WITH_LOCK(an_expiry_begins_none),
+        WITH_LOCK(only_a_seat_that_is_taken_away_begins_a_grace_for_its_semaphore),
         WITH_LOCK(an_expiry_with_a_shortened_ttl_begins_a_grace),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,8 +31,9 @@ struct child_job {
     int killed_by;     // the signal that ended it; 0: it exited
     uint64_t grace_ms; // JOB_GRACE_MS, unless the caller changes it
     bool is_overdue;   // the command was terminated at its deadline
-    bool has_ended;    // the command has, although its descendants may still run
-    bool has_survivor; // the last job has left one; `code` is then CLI_OS_ERROR
+    bool is_interrupted;   // the command cannot end normally
+    bool has_ended;        // the command has, although its descendants may still run
+    bool has_survivor;     // the last job has left one; `code` is then CLI_OS_ERROR
     bool awaits_survivors; // set by the caller, as long as it holds a lock for the job
     sigset_t old_mask;     // the signal mask before job_open()
     // Private:
@@ -41,7 +42,6 @@ struct child_job {
     int socket;  // to the subreaper; -1: no job runs
     pid_t subreaper;
     bool has_named_survivor;
-    bool is_interrupted; // the command cannot end normally
     struct subreaper_request deadline;
     bool has_terminal;
     struct termios terminal; // its modes before the command

@@ -2,12 +2,17 @@
 
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "cli/commands.h"
 #include "cli/console.h"
 #include "protocol/api/lock.h"
 
+#include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { RENEWALS_PER_TTL = 6 };
+
+/* ---- requests and messages ---------------------------------------------------------- */
 
 consens_future_t *lock_submit(const struct lock *lock, consens_request_t *request)
 {
@@ -16,9 +21,67 @@ consens_future_t *lock_submit(const struct lock *lock, consens_request_t *reques
     return future;
 }
 
+consens_future_t *
+lock_await(struct lock *lock, consens_future_t *future, consens_future_t *rival)
+{
+    while (!consens_future_is_done(future)) {
+        if ((lock->job.signal != 0 && lock->created == 0) ||
+            (rival != NULL && consens_future_is_done(rival))) {
+            (void)consens_future_cancel(future);
+        } else {
+            (void)job_wait(&lock->job, -1, 0, POLL_MAX_MS);
+        }
+    }
+    return future;
+}
+
+void lock_report(const struct lock *lock, const char *text)
+{
+    struct pollfd polled = {.fd = STDERR_FILENO, .events = POLLOUT};
+    if (poll(&polled, 1, LOG_FLUSH_MS) > 0) {
+        log_message("consens lock: %.*s %s", SHOWN_NAME_BYTES, lock->name, text);
+    }
+}
+
+int lock_report_conflict(const struct lock *lock, const char *text)
+{
+    if (!lock->remote->is_json) {
+        lock_report(lock, text);
+        return CLI_CONFLICT;
+    }
+    const struct consens_answer answer = {
+        .code = CONSENS_PRECONDITION_FAILED,
+        .applied = CONSENS_APPLIED_NO,
+        .word = consens_code_word(CONSENS_PRECONDITION_FAILED),
+        .detail = text};
+    return remote_check(lock->remote, &answer);
+}
+
+bool lock_is_over(const struct lock *lock)
+{
+    return lock->state != HELD ||
+           (lock->has_started ? !job_is_running(&lock->job) : lock->job.signal != 0);
+}
+
+consens_future_t *lock_ask(struct lock *lock, consens_request_t *request)
+{
+    (void)remote_set_options(lock->remote, request);
+    consens_future_t *future = consens_send(lock->client, request);
+    consens_future_then(future, job_wake_callback, NULL);
+    for (lock_renew(lock); !consens_future_is_done(future); lock_renew(lock)) {
+        if (lock_is_over(lock)) {
+            (void)consens_future_cancel(future);
+        } else {
+            (void)job_wait(&lock->job, -1, 0, lock_poll_ms(lock));
+        }
+    }
+    return future;
+}
+
 void lock_set_fence(const struct lock *lock, consens_request_t *request)
 {
-    consens_request_set_fence(request, lock->name, strlen(lock->name), lock->created);
+    const struct cs_buffer *key = &lock->keys.own;
+    consens_request_set_fence(request, key->data, key->bytes, lock->created);
 }
 
 bool lock_indicates_loss(const struct consens_answer *answer)
@@ -26,6 +89,8 @@ bool lock_indicates_loss(const struct consens_answer *answer)
     return answer->code == CONSENS_PRECONDITION_FAILED ||
            answer->code == CONSENS_NOT_FOUND || answer->code == CONSENS_NEW_CLUSTER;
 }
+
+/* ---- watches ------------------------------------------------------------------------ */
 
 /* Runs on the client's thread. The watch starts after our put, so any delete removes our lock. */
 static void handle_event(const struct consens_event *event, void *context)
@@ -52,7 +117,15 @@ static void handle_prefix_event(const struct consens_event *event, void *context
     struct lock *lock = context;
     bool is_changed = event->kind == CONSENS_EVENT_RESET;
     for (uint32_t i = 0; i < event->item_count; i++) {
-        is_changed = is_changed || lock_keys_may_compete(&lock->keys, event->items[i]);
+        const struct consens_item *item = event->items[i];
+        if (item->reason != CONSENS_IS_THERE && lock_keys_marks_seat(&lock->keys, item)) {
+            atomic_store(&lock->is_deleted, true);
+            job_wake();
+        }
+        is_changed = is_changed || lock_keys_may_compete(&lock->keys, item);
+    }
+    if (event->kind == CONSENS_EVENT_RESET) { // it reports no deletions
+        atomic_store(&lock->needs_renewal, true);
     }
     if (is_changed) {
         atomic_store(&lock->needs_survey, true);
@@ -87,6 +160,8 @@ void lock_watch_keys(struct lock *lock)
     }
 }
 
+/* ---- renewals ----------------------------------------------------------------------- */
+
 uint64_t lock_term_ms(const struct lock *lock)
 {
     return lock->renewed_ms + lock->ttl_ms * 2 / 3;
@@ -106,9 +181,8 @@ int lock_poll_ms(const struct lock *lock)
 static void send_renewal(struct lock *lock, struct renewal *renewal)
 {
     uint64_t useful_ms = smaller(lock->ttl_ms * 2 / 3, CONSENS_TIMEOUT_MAX_MS);
-    consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
+    consens_request_t *request = lock_keys_request_renewal(&lock->keys);
     lock_set_fence(lock, request);
-    consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
     consens_request_set_timeout(request, (uint32_t)useful_ms);
     lock->sent_ms = clock_boot_ms();
     renewal->sent_ms = lock->sent_ms;
@@ -159,7 +233,8 @@ void lock_renew(struct lock *lock)
     if (atomic_load(&lock->is_deleted)) {
         lock->state = LOST;
     }
-    if (unused != NULL && lock->state == HELD && now_ms >= lock->retry_ms &&
+    if (unused != NULL && lock->created != 0 && lock->state == HELD &&
+        now_ms >= lock->retry_ms &&
         (atomic_exchange(&lock->needs_renewal, false) || is_due(lock, now_ms))) {
         send_renewal(lock, unused);
     }

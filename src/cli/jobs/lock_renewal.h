@@ -12,6 +12,7 @@
 #ifndef CONSENS_CLI_JOBS_LOCK_RENEWAL_H
 #define CONSENS_CLI_JOBS_LOCK_RENEWAL_H
 
+#include "base/log.h"
 #include "cli/jobs/job.h"
 #include "cli/jobs/lock_keys.h"
 #include "cli/remote/remote.h"
@@ -21,7 +22,7 @@
 enum {
     POLL_MAX_MS = 1000, // poll() does not count time spent in suspend
     RENEWALS_MAX = 5,   // in flight; each is of use for two thirds of the TTL
-    HOST_BYTES = 256,   // the POSIX limit
+    SHOWN_NAME_BYTES = LOG_LINE_BYTES / 4, // leaves room for the rest of a message
 };
 
 enum lock_state {
@@ -42,10 +43,9 @@ struct lock {
     consens_client_t *client;
     const char *name;
     struct lock_keys keys;
-    char holder[HOST_BYTES + 64]; // the key's value, unique to this process
-    struct cs_buffer fences;      // tokens of the outer locks, each followed by a space
+    struct cs_buffer fences; // tokens of the outer locks, each followed by a space
     uint64_t ttl_ms;
-    uint64_t created;    // the key's creation revision: the fencing token
+    uint64_t created;    // the creation revision of `keys.own`: the fencing token
     uint64_t renewed_ms; // send time of the last request that restarted the TTL
     uint64_t retry_ms;   // earliest time of the next renewal
     uint64_t sent_ms;    // of the last renewal, or of the acquisition
@@ -64,6 +64,18 @@ struct lock {
 
 /* Sends and destroys the request. Its completion wakes job_wait(), which also handles signals. */
 consens_future_t *lock_submit(const struct lock *lock, consens_request_t *request);
+/* Waits, but cancels the request at a signal before the lock is held, or once `rival` is done. */
+consens_future_t *
+lock_await(struct lock *lock, consens_future_t *future, consens_future_t *rival);
+/* Sends the request, and renews the lock until it has a response or lock_is_over(). */
+consens_future_t *lock_ask(struct lock *lock, consens_request_t *request);
+/* True if the lock is lost, or no longer needed. */
+bool lock_is_over(const struct lock *lock);
+/* Prints the name and the text, unless stderr is blocked, which must not delay the release. */
+void lock_report(const struct lock *lock, const char *text);
+/* The same for a reason why the job cannot start, also as JSON. Returns CLI_CONFLICT. */
+int lock_report_conflict(const struct lock *lock, const char *text);
+
 void lock_set_fence(const struct lock *lock, consens_request_t *request);
 /* For the response to a request with the lock's fencing token. */
 bool lock_indicates_loss(const struct consens_answer *answer);

@@ -7,10 +7,12 @@ recipes=$here/../../config/docs/recipes.md
 start_cluster 1 20
 is "a node is ready" 0 $?
 
-# follow HEADING [LINES]: runs the recipe's commands, or those that sed selects, with short waits. Prints each status.
+export CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000))
+
+# follow HEADING [LINES]: runs the recipe's steps over HTTP, or those that sed selects, with short waits. Prints each status.
 follow() {
     local command
-    sed -n "/^## $1\$/,/^## /s/^\\$ //p" "$recipes" | sed -n "${2:-}p" |
+    sed -n "/^## $1\$/,/^## /s/^\\$ //p" "$recipes" | grep -v '^consens ' | sed -n "${2:-}p" |
         sed "s/:[34]000/:${ports[0]}/; s/wait=60s/wait=50ms/" | while read -r command; do
         # shellcheck disable=SC2317 # eval calls it
         (cd "$work" && curl() { command curl "$@" -s -m 20 -w '%{stderr}%{http_code}\n'; } && eval "$command" </dev/null 2>&1 >out)
@@ -42,8 +44,24 @@ is "it does not lead if its key is gone by then" 412 "$(follow 'Leader election'
 
 is "an expired host can neither add a service nor renew" "409 200 404" "$(follow 'Service registration' 2,4)"
 
-code -XPUT "$(url 0)/slots/[1-3]" -d '' >/dev/null 2>&1
-is "a fourth client gets no slot, and frees none" "412 404 200 404 3" "$(follow Semaphore) $(get 0 slots/ | wc -l)"
+lock() { "$consens" lock "$@" --wait 0s -- echo ran 2>&1; }
+is "a job is due" "201 200 201 200" "$(follow 'Once per period')"
+is "but only once" "201 412 200" "$(follow 'Once per period' '1,3p;5')"
+like "also for the command" 'already ran' "$(lock backup --every 1d)"
+code -XDELETE "$(url 0)/backup.last" >/dev/null
+is "whose run counts over HTTP" "ran 201 412 200" "$(lock backup --every 1d) $(follow 'Once per period' '1,3p;5')"
+
+put 0 encode other >/dev/null
+is "a plain lock keeps a client from the semaphore" "412 200 412 412 404" "$(follow Semaphore)"
+code -XDELETE "$(url 0)/encode" >/dev/null
+is "a client takes a seat" "201 200 200" "$(follow Semaphore 1,3)"
+is "the command takes another" ran "$(lock encode --holders 3)"
+code -XPUT "$(url 0)/encode.holders/[2-3]" -d '' >/dev/null 2>&1
+like "but not a fourth" 'is held by up to 3 holders' "$(lock encode --holders 3)"
+code -XDELETE "$(url 0)/encode.holders/h1" >/dev/null
+put 0 encode.holders/4 '' >/dev/null
+is "a fourth client gets no seat, and frees none" "412 200 412 412 404 3" \
+    "$(follow Semaphore) $(get 0 encode.holders/ | wc -l)"
 
 is "an empty queue has nothing to claim" "200 400" "$(follow 'Work queue' 3,4)"
 is "a worker claims a job" "201 200 201" "$(follow 'Work queue' 2,4)"

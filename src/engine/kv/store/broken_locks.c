@@ -28,10 +28,8 @@ void broken_locks_note(struct broken_locks *locks,
     if (reason != REASON_OWNER_DELETED) {
         locks->expired_ttl_ms = reason == REASON_EXPIRED ? removed->ttl_ms : 0;
     }
-    if (lock_is_marker(removed->key, removed->owner) &&
-        !has_holder_ended(locks, removed)) {
-        const struct cs_view prefix =
-            view_of(removed->key.data, removed->owner.bytes + 1);
+    const struct cs_view prefix = lock_prefix_of_marker(removed->key, removed->owner);
+    if (prefix.bytes > 0 && !has_holder_ended(locks, removed)) {
         locks->until_ms[cell_of(prefix)] = time_ms + LOCK_GRACE_MS;
     }
 }

@@ -1,0 +1,110 @@
+#include "cli/jobs/lock_period.h"
+
+#include "base/clock.h"
+#include "base/extremes.h"
+#include "base/limits.h"
+#include "base/text.h"
+#include "cli/commands.h"
+#include "cli/jobs/lock_grant.h"
+#include "cli/remote/local_time.h"
+#include "protocol/api/lock.h"
+
+#include <stdio.h>
+#include <string.h>
+
+// Schedulers fire around whole minutes. A period begins this much early, far from all of them.
+enum { EARLY_S = 30 };
+
+bool lock_period_init(struct lock_period *period, const char *text)
+{
+    const struct value_rule rule = {VALUE_DURATION, .min = 1000, .max = LIMIT_TTL_MS};
+    uint64_t length_ms = 0;
+    if (!cli_read_number("lock", "every", text, rule, &length_ms)) {
+        return false;
+    }
+    if (length_ms % 1000 != 0) {
+        log_message("consens lock: --every takes whole seconds");
+        return false;
+    }
+    *period = (struct lock_period){length_ms / 1000, (uint64_t)clock_wall_s()};
+    return true;
+}
+
+uint64_t lock_period_start_s(const struct lock_period *period)
+{
+    uint64_t early_s = smaller(period->length_s / 2, EARLY_S);
+    return minus(period->called_s, (period->called_s + early_s) % period->length_s);
+}
+
+static int
+judge(const struct lock *lock, const struct lock_period *period, struct cs_view record)
+{
+    struct error text = {0};
+    uint64_t last_s = 0;
+    if (!text_parse_u64(record, &last_s) || last_s > UINT32_MAX * UINT64_C(10)) {
+        return lock_report_conflict(lock, "cannot be used with --every, because its key "
+                                          "with the suffix " LOCK_LAST_RUN " holds no "
+                                          "Unix time; choose another name");
+    }
+    if (last_s < lock_period_start_s(period)) {
+        return CLI_OK;
+    }
+    if (last_s > (uint64_t)clock_wall_s() + period->length_s) {
+        (void)error_set(&text,
+                        "last ran at %s, which is more than a period ahead of this "
+                        "machine's clock; correct the clock, or the Unix time in "
+                        "%.*s" LOCK_LAST_RUN,
+                        local_time_format(last_s).text, SHOWN_NAME_BYTES, lock->name);
+        return lock_report_conflict(lock, text.text);
+    }
+    (void)error_set(&text, "already ran at %s", local_time_format(last_s).text);
+    lock_report(lock, text.text);
+    return PERIOD_IS_DONE;
+}
+
+int lock_period_check(struct lock *lock, const struct lock_period *period)
+{
+    if (period->length_s == 0) {
+        return CLI_OK;
+    }
+    struct cs_buffer key = {0};
+    text_format(&key, "%s" LOCK_LAST_RUN, lock->name);
+    consens_request_t *request = consens_request_get(key.data, key.bytes);
+    consens_future_t *future = lock_ask(lock, request);
+    const struct consens_answer *answer = consens_future_get(future);
+    // Without the lock, the read only saves a wait, and the grant outlasts a longer outage.
+    bool may_fail = lock_is_over(lock) || (lock->created == 0 && answer->is_retryable);
+    int code = CLI_OK;
+    if (answer->code == CONSENS_OK) {
+        code = judge(lock, period, view_of(answer->value, answer->value_bytes));
+    } else if (answer->code != CONSENS_NOT_FOUND && !may_fail) {
+        code = remote_check(lock->remote, answer);
+    }
+    consens_future_destroy(&future);
+    consens_request_destroy(&request);
+    buffer_fini(&key);
+    return code;
+}
+
+void lock_period_record(struct lock *lock, const struct lock_period *period)
+{
+    if (period->length_s == 0) {
+        return;
+    }
+    struct cs_buffer key = {0};
+    struct cs_buffer time = {0};
+    text_format(&key, "%s" LOCK_LAST_RUN, lock->name);
+    text_append_u64(&time, period->called_s);
+    consens_future_t *future = lock_grant_write(
+        lock, consens_request_put(key.data, key.bytes, time.data, time.bytes));
+    const struct consens_answer *answer = consens_future_get(future);
+    if (answer->applied != CONSENS_APPLIED_YES) {
+        struct error text = {0};
+        (void)error_set(&text, "could not record the run (%s), so it may be repeated",
+                        answer->word);
+        lock_report(lock, text.text);
+    }
+    consens_future_destroy(&future);
+    buffer_fini(&key);
+    buffer_fini(&time);
+}

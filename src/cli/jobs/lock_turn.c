@@ -1,0 +1,121 @@
+#include "cli/jobs/lock_turn.h"
+
+#include "base/clock.h"
+#include "base/extremes.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+
+static bool is_transient(const struct consens_answer *answer)
+{
+    return answer->is_retryable || answer->code == CONSENS_CHANGES_LOST;
+}
+
+/*
+ * Reads the contenders, and returns the last response. A marker that was deleted, as by a clear of
+ * NAME/, is written again, and another survey is then due.
+ */
+static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
+{
+    consens_request_t *request = lock_keys_request_contenders(&lock->keys);
+    if (lock->watch == NULL) { // the watches will report all changes since the grant
+        consens_request_set_consistency(request, CONSENS_LOCAL);
+        consens_request_set_min_revision(request, lock->created);
+    }
+    consens_future_t *future = NULL;
+    const struct consens_answer *page = NULL;
+    *out = (struct lock_contenders){0};
+    do {
+        consens_future_destroy(&future);
+        future = lock_ask(lock, request);
+        page = consens_future_get(future);
+        lock_keys_note_page(&lock->keys, page, out);
+    } while (consens_request_next_page(request, page));
+    consens_request_destroy(&request);
+    if (page->code == CONSENS_OK && out->marker_created == 0) {
+        request = lock_keys_request_marker(&lock->keys);
+        lock_set_fence(lock, request);
+        consens_future_destroy(&future);
+        future = lock_ask(lock, request);
+        consens_request_destroy(&request);
+        atomic_store(&lock->needs_survey, true);
+    }
+    const struct consens_answer *last = consens_future_get(future);
+    if (lock_indicates_loss(last)) {
+        lock->state = LOST;
+    } else if (is_transient(last)) {
+        atomic_store(&lock->needs_survey, true);
+    }
+    return future;
+}
+
+static int report_contender(const struct lock *lock,
+                            const struct lock_contenders *contenders)
+{
+    struct error text = {0};
+    (void)error_set(&text, "is held by a client of etcd's API, with the key %s",
+                    contenders->oldest.text);
+    return lock_report_conflict(lock, text.text);
+}
+
+/* Renews the lock until `until_ms`, or until the contenders may have changed. */
+static void linger(struct lock *lock, uint64_t until_ms)
+{
+    lock_watch_keys(lock);
+    while (!lock_is_over(lock) && !atomic_exchange(&lock->needs_survey, false) &&
+           clock_boot_ms() < until_ms) {
+        uint64_t left_ms = minus(until_ms, clock_boot_ms());
+        (void)job_wait(&lock->job, -1, 0,
+                       (int)smaller(left_ms, (uint64_t)lock_poll_ms(lock)));
+        lock_renew(lock);
+    }
+}
+
+int lock_turn_await(struct lock *lock, uint64_t end_ms)
+{
+    uint64_t ready_ms = 0;
+    int code = CLI_CONTINUE;
+    while (code == CLI_CONTINUE) {
+        struct lock_contenders contenders;
+        consens_future_t *future = survey(lock, &contenders);
+        const struct consens_answer *answer = consens_future_get(future);
+        const uint64_t now_ms = clock_boot_ms();
+        if (ready_ms == 0 && contenders.marker_created != 0) {
+            ready_ms = now_ms + contenders.grace_ms;
+        }
+        const bool has_contender = lock_keys_has_contender(&contenders);
+        if (lock_is_over(lock) ||
+            (answer->code == CONSENS_OK && !has_contender && now_ms >= ready_ms)) {
+            code = CLI_OK;
+        } else if (remote_exit_code(answer) != CLI_OK &&
+                   (!is_transient(answer) || now_ms >= end_ms)) {
+            code = remote_check(lock->remote, answer);
+        } else if (answer->code != CONSENS_OK) {
+            linger(lock, now_ms);
+        } else if (has_contender && now_ms >= end_ms) {
+            code = report_contender(lock, &contenders);
+        } else if (has_contender) {
+            console_say_waiting("lock", "for %.*s, held by a client of etcd's API",
+                                SHOWN_NAME_BYTES, lock->name);
+            linger(lock, end_ms);
+        } else {
+            console_say_waiting("lock", "for the last holder of %.*s to end",
+                                SHOWN_NAME_BYTES, lock->name);
+            linger(lock, ready_ms);
+        }
+        consens_future_destroy(&future);
+    }
+    return code;
+}
+
+void lock_turn_check(struct lock *lock)
+{
+    struct lock_contenders contenders;
+    consens_future_t *future = survey(lock, &contenders);
+    const struct consens_answer *answer = consens_future_get(future);
+    const int code = remote_exit_code(answer);
+    bool is_unmarked = code != CLI_OK && code != CLI_DENIED && !is_transient(answer);
+    if (!lock_is_over(lock) && (is_unmarked || lock_keys_has_contender(&contenders))) {
+        lock->state = DISPLACED;
+    }
+    consens_future_destroy(&future);
+}
