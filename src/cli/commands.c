@@ -235,6 +235,10 @@ static const struct cli_command COMMANDS[] = {
       "another client deletes the lock, the next consens lock first waits up to\n"
       "3.5 s; other clients do not.\n"
       "\n"
+      "--every records a success in NAME.last; after a failure, the next machine runs\n"
+      "COMMAND. Periods are counted in UTC. With --holders, a command with another N\n"
+      "or TTL waits until all holders have ended.\n"
+      "\n"
       "Exit codes: that of COMMAND; 3 the lock is held by another process or was\n"
       "lost; 4 no node responded; 5 it is unknown whether the lock was acquired, and\n"
       "COMMAND has not run; 6 access denied; 126, 127 COMMAND cannot be run.\n",
