@@ -156,6 +156,25 @@ static const struct cli_command COMMANDS[] = {
      .takes_job = true,
      .key_argument = 1,
      .run_client = cli_run_watch},
+    {.name = "apply",
+     .about = "make a prefix equal to a directory, or to another prefix",
+     .example = "app/ ./conf",
+     .usage = "usage: consens apply PREFIX DIR [OPTIONS]\n"
+              "       consens apply PREFIX --from SOURCE [OPTIONS]\n",
+     .notes =
+      "Each file becomes a key, and other keys are deleted, in one transaction. Without\n"
+      "--yes it only lists the differences, and ends with the command that writes them\n"
+      "if the prefix is still unchanged. Keys with a TTL, an owner or a lease are left\n"
+      "alone. It ignores .git, and refuses symbolic links, except those of sync and of\n"
+      "Kubernetes' volumes. See apply.md.\n"
+      "\n"
+      "Exit codes: 0 written or previewed; 1 a difference, with --exit-code; 2 invalid\n"
+      "input, or --force or --split is needed; 3 something has changed meanwhile, or a\n"
+      "key would be skipped; 4 not applied; 5 outcome unknown; 6 access denied.\n",
+     .takes = TAKES_NAMED_REVISION | TAKES_GUARD | TAKES_SCOPE,
+     .options = cli_apply_options,
+     .key_argument = 1,
+     .run_client = cli_run_apply},
     {.name = "sync",
      .about = "keep a directory equal to a prefix, and run a reload",
      .example = "app/ ./conf -- nginx -s reload",

@@ -67,7 +67,8 @@ extern const struct cli_option cli_export_options[], cli_history_options[],
 extern const struct cli_option cli_member_options[], cli_env_options[],
     cli_sync_options[];
 extern const struct cli_option cli_status_options[];
-extern const struct cli_option cli_rollback_options[], cli_undo_options[];
+extern const struct cli_option cli_apply_options[], cli_rollback_options[],
+    cli_undo_options[];
 extern const struct cli_option cli_edit_options[], cli_top_options[];
 extern const struct cli_option cli_bootstrap_options[], cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
@@ -91,6 +92,7 @@ int cli_run_version(int argc, char **argv);
 
 /* Parses the options and arguments of a client command, and runs it. */
 int cli_run_client(const struct cli_command *command, int argc, char **argv);
+int cli_run_apply(struct remote *remote);
 int cli_run_edit(struct remote *remote);
 int cli_run_env(struct remote *remote);
 int cli_run_erase(struct remote *remote);

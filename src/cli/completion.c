@@ -130,7 +130,7 @@ static void print_bash(void)
         "    --durability,*) words=\"" DURABILITIES "\" ;;\n"
         "    *) [[ \" $words \" != *\" $previous= \"* ]] || return ;;\n"
         "    esac\n"
-        "    [ \"${COMP_WORDS[1]}\" != sync ] || compopt -o dirnames 2>/dev/null\n"
+        "    [[ ${COMP_WORDS[1]} != @(sync|apply) ]] || compopt -o dirnames 2>/dev/null\n"
         "    mapfile -t COMPREPLY < <(compgen -W \"${words//=/}\" -- \"$current\")\n"
         "}\n"
         "complete -F _consens consens\n");
@@ -296,8 +296,8 @@ static void print_fish(void)
                  "verify restore txn import'\n"
                  "complete -c consens -F -n '__fish_seen_subcommand_from lock watch sync "
                  "env; and contains -- -- (commandline -opc)'\n"
-                 "complete -c consens -F -n '__fish_seen_subcommand_from sync; and "
-                 "test (commandline -opc)[-1] != sync'\n");
+                 "complete -c consens -F -n '__fish_seen_subcommand_from sync apply; and "
+                 "not contains -- (commandline -opc)[-1] sync apply'\n");
 }
 
 int cli_run_completion(int argc, char **argv)

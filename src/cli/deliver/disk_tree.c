@@ -180,8 +180,11 @@ static int walk_directory(struct walk *walk, int directory, int counterpart)
         struct disk_tree_entry entry = {.parent = directory,
                                         .counterpart = counterpart,
                                         .name = name};
-        if (error == 0 && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
-            fstatat(directory, name, &entry.status, AT_SYMLINK_NOFOLLOW) == 0) {
+        const bool is_due =
+            error == 0 && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+        if (is_due && fstatat(directory, name, &entry.status, AT_SYMLINK_NOFOLLOW) != 0) {
+            error = errno == ENOENT ? 0 : errno;
+        } else if (is_due) {
             walk->path.bytes = path_bytes;
             buffer_append(&walk->path, name, strlen(name));
             entry.path = view_of_buffer(&walk->path);

@@ -69,8 +69,7 @@ const struct tree_digest *tree_manifest_find(const struct cs_buffer *manifest,
     return found != NULL ? &found->digest : NULL;
 }
 
-/* NULL: the key has a path inside the tree. */
-static const char *find_fault(const struct key_set_pair *pair)
+const char *tree_find_fault(const struct key_set_pair *pair)
 {
     struct cs_view rest = pair->name;
     struct cs_view part;
@@ -136,7 +135,7 @@ void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *sk
     skipped_begin(skipped);
     for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
-        if (find_fault(&pair) == NULL) {
+        if (tree_find_fault(&pair) == NULL) {
             add_directories(&nodes, &manifest, pair.name, previous);
             previous = pair.name;
         }
@@ -145,7 +144,7 @@ void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *sk
     size_t directories_bytes = manifest.bytes;
     for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
-        const char *fault = find_fault(&pair);
+        const char *fault = tree_find_fault(&pair);
         const struct cs_buffer directories = {.data = manifest.data,
                                               .bytes = directories_bytes};
         if (fault == NULL && tree_manifest_find(&directories, pair.name) != NULL) {

@@ -41,6 +41,9 @@ struct tree {
     struct cs_buffer manifest;
 };
 
+/* Why the key has no path inside a tree, or NULL. */
+const char *tree_find_fault(const struct key_set_pair *pair);
+
 void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *skipped);
 void tree_fini(struct tree *tree);
 

@@ -188,6 +188,36 @@ void hints_print(const struct remote *remote, struct hint hint)
     (void)fputc('\n', stderr);
 }
 
+static void print_arguments(const struct cli_arguments *arguments)
+{
+    for (int i = 0; i < arguments->count; i++) {
+        print_word(stderr, arguments->values[i]);
+    }
+}
+
+void hints_print_apply(const struct remote *remote, uint64_t revision)
+{
+    const struct cli_arguments *arguments = &remote->arguments;
+    const bool has_dash = arguments->values[0][0] == '-' ||
+                          arguments->values[arguments->count - 1][0] == '-';
+    (void)fprintf(stderr, "  %s apply", hints_program(stderr));
+    print_arguments(has_dash ? &(struct cli_arguments){0} : arguments);
+    print_option(stderr, "--from", remote->apply.source);
+    print_option(stderr, "--revision", remote->values[OPTION_REVISION]);
+    (void)fprintf(stderr, "%s%s%s%s --if-revision %llu",
+                  remote->flags[OPTION_PARTIAL] ? " --partial" : "",
+                  remote->flags[OPTION_ALL] ? " --all" : "",
+                  remote->delivery.skips_invalid ? " --skip-invalid" : "",
+                  remote->apply.may_split ? " --split" : "",
+                  (unsigned long long)revision);
+    print_option(stderr, "--timeout", remote->values[OPTION_TIMEOUT]);
+    print_option(stderr, "--fence", remote->values[OPTION_FENCE]);
+    (void)fprintf(stderr, "%s%s --yes%s", connection, remote->is_forced ? " --force" : "",
+                  has_dash ? " --" : "");
+    print_arguments(has_dash ? arguments : &(struct cli_arguments){0});
+    (void)fputc('\n', stderr);
+}
+
 void hints_explain_backups(const struct remote *remote, uint64_t time_s)
 {
     log_message("consens %s: a backup may reach further back. On a machine that has the "

@@ -50,6 +50,8 @@ struct hint {             // 0 and NULL: the command has no such part
  * gives --end. It adds --partial or --all if the prefix needs that.
  */
 void hints_print(const struct remote *remote, struct hint hint);
+/* Likewise: this `apply` command, confirmed for the preview of that revision. */
+void hints_print_apply(const struct remote *remote, uint64_t revision);
 /* For a time that the history has lost: a sentence, and `rollback --from DIRECTORY --at TIME`. */
 void hints_explain_backups(const struct remote *remote, uint64_t time_s);
 /* Prints `purpose` and the command that undoes all of hint.undone, if the history has that. */

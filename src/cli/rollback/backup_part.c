@@ -28,7 +28,7 @@ static bool add_item(void *context, const struct kv_item *item)
     struct part *part = context;
     const size_t bytes = part->changes.bytes;
     struct kv_item owner;
-    if (view_compare(item->key, part->page.after) == 0) {
+    if (view_compare(item->key, part->page.after) <= 0) {
         return true;
     }
     if (!range_reaches(part->range, item->key)) {
@@ -53,6 +53,13 @@ static bool add_item(void *context, const struct kv_item *item)
     return true;
 }
 
+static void finish(struct part *part, struct cs_buffer *out)
+{
+    part->page.changes = view_of_buffer(&part->changes);
+    undo_page_pack(out, &part->page);
+    buffer_fini(&part->changes);
+}
+
 uint32_t backup_part_pack(struct cs_buffer *out,
                           const struct backup *backup,
                           uint64_t cluster,
@@ -66,8 +73,17 @@ uint32_t backup_part_pack(struct cs_buffer *out,
         .range = range,
         .page = {.after = after, .time_ms = is_own ? backup->head.time_ms : 0}};
     kv_walk_from(backup->kv, after.bytes > 0 ? after : range.key, add_item, &part);
-    part.page.changes = view_of_buffer(&part.changes);
-    undo_page_pack(out, &part.page);
-    buffer_fini(&part.changes);
+    finish(&part, out);
     return part.count;
+}
+
+void backup_part_pack_items(struct cs_buffer *out,
+                            struct backup_items items,
+                            struct cs_view after)
+{
+    struct part part = {.backup = &(struct backup){0}, .page.after = after};
+    for (size_t i = 0; i < items.count && add_item(&part, &items.items[i]);) {
+        i++;
+    }
+    finish(&part, out);
 }

@@ -21,4 +21,14 @@ uint32_t backup_part_pack(struct cs_buffer *out,
                           struct key_range range,
                           struct cs_view after);
 
+struct backup_items { // in key order, without owners
+    const struct kv_item *items;
+    size_t count;
+};
+
+/* The same for keys that come from no backup. */
+void backup_part_pack_items(struct cs_buffer *out,
+                            struct backup_items items,
+                            struct cs_view after);
+
 #endif

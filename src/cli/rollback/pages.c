@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
+#include "cli/remote/hints.h"
 #include "client/request.h"
 
 struct cursor {
@@ -17,6 +18,45 @@ struct key_range undo_pages_range(const struct undo_pages *pages)
                               view_of_text(pages->remote->values[OPTION_END])};
 }
 
+static void explain_port(const struct remote *remote)
+{
+    log_message("consens %s: this command uses the native client port. A node that was "
+                "started as etcd has one only with CONSENS_CLIENT=tcp://HOST:PORT",
+                remote->command);
+}
+
+int undo_pages_open(struct undo_pages *pages,
+                    struct remote *remote,
+                    const struct remote *given,
+                    char **prefix)
+{
+    const struct value_rule rule = {.type = VALUE_COUNT, .max = INT64_MAX};
+    *remote = (struct remote){.command = given->command,
+                              .target = given->target,
+                              .is_json = given->is_json,
+                              .is_forced = given->is_forced,
+                              .values[OPTION_END] = given->values[OPTION_END],
+                              .values[OPTION_TIMEOUT] = given->values[OPTION_TIMEOUT],
+                              .flags[OPTION_PARTIAL] = given->flags[OPTION_PARTIAL],
+                              .flags[OPTION_ALL] = given->flags[OPTION_ALL],
+                              .rollback = given->rollback,
+                              .arguments = {1, prefix}};
+    pages->remote = remote;
+    pages->fence = given->values[OPTION_FENCE];
+    pages->undoing.has_as_of = given->values[OPTION_AS_OF] != NULL;
+    consens_request_t *txn = consens_request_txn();
+    const bool is_valid =
+        remote_set_options(given, txn) &&
+        remote_read_number(given, OPTION_AS_OF, rule, &pages->undoing.as_of) &&
+        remote_check_prefix(remote, *prefix);
+    consens_request_destroy(&txn);
+    const int code = is_valid ? cluster_query_open(remote, &pages->query) : CLI_USAGE;
+    if (is_valid && code != CLI_OK) {
+        explain_port(remote);
+    }
+    return code;
+}
+
 /* ---- fetching ---- */
 
 static consens_request_t *request_page(const struct undo_pages *pages,
@@ -29,13 +69,17 @@ static consens_request_t *request_page(const struct undo_pages *pages,
     request->base.past.revision = pages->revision;
     (void)remote_set_options(pages->remote, request);
     request_set_option(request, OPTION_AFTER, (struct option_value){.text = after});
+    struct cs_buffer part = {0};
     if (pages->backup.kv != NULL) {
-        struct cs_buffer part = {0};
         (void)backup_part_pack(&part, &pages->backup, pages->cluster, range, after);
+    } else if (pages->has_state) {
+        backup_part_pack_items(&part, pages->state, after);
+    }
+    if (part.bytes > 0) {
         request_set_option(request, OPTION_STATE,
                            (struct option_value){.text = view_of_buffer(&part)});
-        buffer_fini(&part);
     }
+    buffer_fini(&part);
     return request;
 }
 
@@ -88,14 +132,8 @@ static int fetch(struct undo_pages *pages, struct cursor *cursor)
 }
 
 /* False: that was the last page. */
-static bool advance(struct cursor *cursor, struct rollback_report *report)
+static bool advance(struct cursor *cursor)
 {
-    if (report != NULL) {
-        const unsigned long long *counts = report->counts;
-        rollback_report_page(report, &cursor->page);
-        console_show_progress(
-            counts[UNDO_CREATE] + counts[UNDO_UPDATE] + counts[UNDO_DELETE], UINT64_MAX);
-    }
     cursor->after.bytes = 0;
     buffer_append(&cursor->after, cursor->page.after.data, cursor->page.after.bytes);
     return cursor->page.has_more;
@@ -130,15 +168,21 @@ static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
     whole->room_bytes = page->room_bytes;
 }
 
-int undo_pages_preview(struct undo_pages *pages, struct rollback_report *report)
+int undo_pages_preview(struct undo_pages *pages, undo_pages_visitor *visit, void *context)
 {
     struct cursor cursor = {0};
     int code = CLI_OK;
     while ((code = fetch(pages, &cursor)) == CLI_OK) {
         add_to_whole(pages, &cursor.page);
-        if (!advance(&cursor, report)) {
+        if (visit != NULL) {
+            visit(context, &cursor.page);
+        }
+        if (!advance(&cursor)) {
             break;
         }
+    }
+    if (pages->last_code == CONSENS_UNREACHABLE) {
+        explain_port(pages->remote);
     }
     close_cursor(&cursor);
     return code;
@@ -158,24 +202,25 @@ static bool is_outdated(const struct consens_answer *answer, uint32_t own_count)
            answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE;
 }
 
-enum { OUTDATED = -100, FULL }; // beside exit codes
+enum { FULL = UNDO_PAGES_OUTDATED + 1 }; // only for a transaction with fails_if_full
 
-/* FULL comes only with `may_free`, and OUTDATED only with `may_repeat`. */
-static int write_page(struct undo_pages *pages,
-                      const struct undo_page *page,
-                      bool may_free,
-                      bool may_repeat)
+consens_request_t *undo_pages_make_txn(const struct undo_page *page)
 {
     consens_request_t *txn = consens_request_txn();
-    const uint32_t count = undo_page_to_txn(page, &txn->texts[REQUEST_CONDITIONS],
-                                            &txn->texts[REQUEST_OPERATIONS]);
-    if (count == 0) {
+    txn->condition_count = txn->operation_count = undo_page_to_txn(
+        page, &txn->texts[REQUEST_CONDITIONS], &txn->texts[REQUEST_OPERATIONS]);
+    txn->has_write = txn->compares_revision = true;
+    return txn;
+}
+
+int undo_pages_send(struct undo_pages *pages, consens_request_t *txn, bool may_repeat)
+{
+    const uint32_t count = txn->condition_count;
+    const bool may_free = txn->fails_if_full;
+    if (txn->operation_count == 0) {
         consens_request_destroy(&txn);
         return CLI_OK;
     }
-    txn->condition_count = txn->operation_count = count;
-    txn->has_write = txn->compares_revision = true;
-    txn->fails_if_full = may_free;
     fencing_add_outer(pages->fence, txn);
     (void)remote_set_options(&(struct remote){.values[OPTION_FENCE] = pages->fence}, txn);
     (void)remote_set_options(pages->remote, txn);
@@ -186,7 +231,7 @@ static int write_page(struct undo_pages *pages,
                          answer->code == CONSENS_QUOTA_EXCEEDED;
     const int code = may_free && is_full ? FULL
                      : may_repeat && is_outdated(answer, count)
-                         ? OUTDATED
+                         ? UNDO_PAGES_OUTDATED
                          : check_answer(pages, answer);
     if (code == CLI_OK) {
         pages->first_written =
@@ -195,6 +240,16 @@ static int write_page(struct undo_pages *pages,
     }
     consens_future_destroy(&future);
     return code;
+}
+
+static int write_page(struct undo_pages *pages,
+                      const struct undo_page *page,
+                      bool may_free,
+                      bool may_repeat)
+{
+    consens_request_t *txn = undo_pages_make_txn(page);
+    txn->fails_if_full = may_free;
+    return undo_pages_send(pages, txn, may_repeat);
 }
 
 /* Writes the pages from the cursor on. After an error the cursor is at the page that has failed. */
@@ -206,10 +261,13 @@ static int write_from(struct undo_pages *pages,
     int code = CLI_OK;
     for (int attempts = 1; (code = fetch(pages, cursor)) == CLI_OK; attempts++) {
         code = write_page(pages, &cursor->page, may_free, attempts < UNDO_ATTEMPTS);
-        if (code == OUTDATED) {
+        if (code == UNDO_PAGES_OUTDATED) {
             continue;
         }
-        if (code != CLI_OK || !advance(cursor, report)) {
+        if (code == CLI_OK) {
+            rollback_report_page(report, &cursor->page);
+        }
+        if (code != CLI_OK || !advance(cursor)) {
             break;
         }
         attempts = 0;
@@ -229,11 +287,11 @@ int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
     struct cursor cursor = {0};
     // Without no_cascade, only a page that was planned for writing is safe.
     const bool is_one = !whole->has_more && whole->level >= LEVEL_UNDO;
-    int code = is_one ? write_page(pages, whole, may_free, true) : OUTDATED;
+    int code = is_one ? write_page(pages, whole, may_free, true) : UNDO_PAGES_OUTDATED;
     pages->undoing.is_confirmed = true;
     if (code == CLI_OK) {
         rollback_report_page(report, whole);
-    } else if (code == OUTDATED) {
+    } else if (code == UNDO_PAGES_OUTDATED) {
         code = write_from(pages, &cursor, may_free, report);
     }
     if (code == FULL) {
@@ -246,6 +304,22 @@ int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
     }
     close_cursor(&cursor);
     return code;
+}
+
+/* Another client's write among the command's own would be reverted too, so that needs a preview. */
+void undo_pages_print_way_back(const struct undo_pages *pages)
+{
+    const bool is_alone = pages->last_written - pages->first_written < pages->txn_count;
+    if (pages->txn_count == 0 || pages->whole.replaced_bytes > pages->whole.room_bytes) {
+        return;
+    }
+    log_message("consens %s: %s", pages->remote->command,
+                is_alone ? "to take this back:"
+                         : "to preview taking this back, with the writes that other "
+                           "clients made meanwhile:");
+    hints_print(pages->remote, (struct hint){.undone = pages->first_written,
+                                             .last_undone = pages->last_written,
+                                             .is_confirmed = is_alone});
 }
 
 void undo_pages_fini(struct undo_pages *pages)

@@ -25,7 +25,7 @@ add_action(struct cs_buffer *out, const struct undo_change *change, const char *
 {
     const struct cs_view word = view_of_text(undo_action_word(change->action));
     terminal_paint(out, TONES[count_index_of(change)], word);
-    text_format(out, "%*s %s:", (int)(strlen("create") - word.bytes), "", key);
+    text_format(out, "%*s %s", (int)(strlen("create") - word.bytes), "", key);
 }
 
 /*
@@ -50,7 +50,7 @@ static void print_change(struct rollback_report *report,
         is_hidden && report->shown_bytes[change->action] < PREVIEW_BYTES;
     if (!has_lines || stream != stdout) {
         add_action(&out, change, key);
-        text_append(&out, " \"");
+        text_append(&out, ": \"");
         terminal_paint(&out, TONE_BAD, view_of_text(from));
         text_append(&out, change->action == UNDO_UPDATE ? "\" -> \"" : "");
         terminal_paint(&out, TONE_GOOD, view_of_text(to));
@@ -60,6 +60,7 @@ static void print_change(struct rollback_report *report,
     if (has_lines) {
         diff_append(&lines, current, wanted);
         add_action(&out, change, key);
+        text_append(&out, ":");
         for (struct cs_view line, rest = view_of_buffer(&lines);
              text_take_part(&rest, '\n', &line);) {
             text_append(&out, "\n");
@@ -84,16 +85,20 @@ static void print_key(struct rollback_report *report, const struct undo_change *
     console_clear_progress();
     if (report->remote->is_json) {
         struct json json = json_open_line(&line);
-        undo_change_put_json(&json, change);
+        (report->shows_values ? undo_change_put_json : undo_change_put_json_key)(&json,
+                                                                                 change);
         (void)json_print_line(&json);
         return;
     }
     escape_append(&line, change->write.key);
     buffer_append(&line, "", 1);
-    if (undo_is_skip(change->action)) {
+    if (undo_is_skip(change->action) || !report->shows_values) {
         struct cs_buffer out = {0};
         add_action(&out, change, (const char *)line.data);
-        text_format(&out, " %s\n", undo_skip_text(change->action));
+        if (undo_is_skip(change->action)) {
+            text_format(&out, ": %s", undo_skip_text(change->action));
+        }
+        text_append(&out, "\n");
         console_print(&out);
     } else {
         print_change(report, (const char *)line.data, change);
@@ -106,10 +111,13 @@ void rollback_report_page(struct rollback_report *report, const struct undo_page
     struct undo_change change;
     for (struct cs_view rest = page->changes; undo_change_take(&rest, &change);) {
         report->counts[count_index_of(&change)]++;
-        if (!report->remote->rollback.is_confirmed || undo_is_skip(change.action)) {
+        if (report->lists_writes || undo_is_skip(change.action)) {
             print_key(report, &change);
         }
     }
+    const unsigned long long *counts = report->counts;
+    console_show_progress(counts[UNDO_CREATE] + counts[UNDO_UPDATE] + counts[UNDO_DELETE],
+                          UINT64_MAX);
 }
 
 void rollback_report_totals(const struct rollback_report *report,
@@ -118,6 +126,7 @@ void rollback_report_totals(const struct rollback_report *report,
 {
     const unsigned long long *counts = report->counts;
     const bool is_confirmed = report->remote->rollback.is_confirmed;
+    console_clear_progress();
     if (report->remote->is_json) {
         struct cs_buffer line = {0};
         struct json json = json_open_line(&line);

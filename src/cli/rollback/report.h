@@ -1,5 +1,5 @@
 /*
- * report.h - the output of `rollback` and `undo`: a line for each key, and the totals.
+ * report.h - the output of `rollback`, `undo` and `apply`: a line for each key, and the totals.
  *
  * Thread: main only.
  */
@@ -9,14 +9,25 @@
 #include "cli/remote/remote.h"
 #include "protocol/wire/undo.h"
 
-struct rollback_report { // zero at first, except for `remote`
+// clang-format off
+#define ROLLBACK_OPTIONS                                                                 \
+    {"yes", NULL, CLI_FIELD(struct remote, rollback.is_confirmed),                       \
+     .help = "write the changes instead of showing them"},                               \
+    {"values", NULL, CLI_FIELD(struct remote, rollback.shows_values),                    \
+     .help = "show the values, even in a pipe or a CI log"}
+// clang-format on
+
+struct rollback_report {
     const struct remote *remote;
+    bool shows_values; // otherwise it prints nothing that depends on a value
+    bool lists_writes; // otherwise only the skipped keys
+    // Zero at first:
     unsigned long long counts[UNDO_SKIP_CHANGED + 1]; // the last: all skips
     size_t shown_bytes[UNDO_SKIP_CHANGED];
     uint64_t unshown_count; // values whose lines were left out
 };
 
-/* Counts the keys, and prints them. With --yes it prints only the skipped keys. */
+/* Counts the keys, and prints them. */
 void rollback_report_page(struct rollback_report *report, const struct undo_page *page);
 /* `revision` is that of the last transaction, or 0. */
 void rollback_report_totals(const struct rollback_report *report,

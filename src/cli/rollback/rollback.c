@@ -12,22 +12,17 @@
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
 #include "cli/rollback/pages.h"
+#include "cli/terminal/terminal.h"
 
 #include <inttypes.h>
 
-// clang-format off
-#define YES_OPTION                                                                       \
-    {"yes", NULL, CLI_FIELD(struct remote, rollback.is_confirmed),                       \
-     .help = "write the changes instead of showing them"}
-// clang-format on
-
-const struct cli_option cli_undo_options[] = {YES_OPTION, {0}};
+const struct cli_option cli_undo_options[] = {ROLLBACK_OPTIONS, {0}};
 const struct cli_option cli_rollback_options[] = {
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
      .help = "go back to a backup, or to a snapshot of etcd.\n"
              "In a directory: the newest backup, or the last one\n"
              "before --at and --revision. A file must have that revision"},
-    YES_OPTION,
+    ROLLBACK_OPTIONS,
     {0},
 };
 
@@ -41,43 +36,27 @@ struct rollback {
 
 /* ---- running ---- */
 
-static void explain_port(const struct remote *remote)
+/* CI systems set this variable, and many of them record a job through a terminal. */
+static bool is_watched(void)
 {
-    log_message("consens %s: this command uses the native client port. A node that was "
-                "started as etcd has one only with CONSENS_CLIENT=tcp://HOST:PORT",
-                remote->command);
+    return terminal_is(stdout) &&
+           environment_read("CI", (char[ENVIRONMENT_TEXT_BYTES]){0}) == NULL;
 }
 
 /* Connects. Returns the exit code; call finish() in any case. */
 static int begin(struct rollback *rollback, const struct remote *given, char **prefix)
 {
-    const struct value_rule rule = {.type = VALUE_COUNT, .max = INT64_MAX};
-    struct remote *remote = &rollback->remote;
-    struct undo_pages *pages = &rollback->pages;
-    *remote = (struct remote){.command = given->command,
-                              .target = given->target,
-                              .is_json = given->is_json,
-                              .is_forced = given->is_forced,
-                              .values[OPTION_END] = given->values[OPTION_END],
-                              .values[OPTION_TIMEOUT] = given->values[OPTION_TIMEOUT],
-                              .flags[OPTION_PARTIAL] = given->flags[OPTION_PARTIAL],
-                              .flags[OPTION_ALL] = given->flags[OPTION_ALL],
-                              .rollback = given->rollback,
-                              .arguments = {1, prefix}};
-    pages->remote = rollback->report.remote = remote;
-    pages->fence = rollback->confirmation.fence = given->values[OPTION_FENCE];
-    pages->undoing.has_as_of = given->values[OPTION_AS_OF] != NULL;
-    consens_request_t *txn = consens_request_txn();
-    const bool is_valid =
-        remote_set_options(given, txn) &&
-        remote_read_number(given, OPTION_AS_OF, rule, &pages->undoing.as_of) &&
-        remote_check_prefix(remote, *prefix);
-    consens_request_destroy(&txn);
-    const int code = is_valid ? cluster_query_open(remote, &pages->query) : CLI_USAGE;
-    if (is_valid && code != CLI_OK) {
-        explain_port(remote);
-    }
-    return code;
+    rollback->report = (struct rollback_report){
+        .remote = given,
+        .shows_values = given->rollback.shows_values || is_watched(),
+        .lists_writes = !given->rollback.is_confirmed};
+    rollback->confirmation.fence = given->values[OPTION_FENCE];
+    return undo_pages_open(&rollback->pages, &rollback->remote, given, prefix);
+}
+
+static void report_page(void *report, const struct undo_page *page)
+{
+    rollback_report_page(report, page);
 }
 
 /* Advises on a failed request for a page. */
@@ -93,8 +72,6 @@ static void explain_failure(const struct rollback *rollback)
         hints_print(remote, (struct hint){.backup = HINTS_BACKUP_DIRECTORY,
                                           .time_s = clock_wall_us() / 1000000,
                                           .revision = pages->undoing.back_to});
-    } else if (pages->last_code == CONSENS_UNREACHABLE) {
-        explain_port(remote);
     }
 }
 
@@ -130,7 +107,6 @@ static void print_command(const struct rollback *rollback, const char *purpose)
 static int preview(struct rollback *rollback)
 {
     const unsigned long long *counts = rollback->report.counts;
-    console_clear_progress();
     rollback_report_totals(&rollback->report, 0, rollback->pages.undoing.as_of);
     const int code = console_flush(CLI_OK);
     if (code == CLI_OK &&
@@ -139,23 +115,6 @@ static int preview(struct rollback *rollback)
         print_command(rollback, "to write this:");
     }
     return code;
-}
-
-/* Another client's write among the command's own would be reverted too, so that needs a preview. */
-static void print_way_back(const struct rollback *rollback)
-{
-    const struct undo_pages *pages = &rollback->pages;
-    const bool is_alone = pages->last_written - pages->first_written < pages->txn_count;
-    if (pages->txn_count == 0 || pages->whole.replaced_bytes > pages->whole.room_bytes) {
-        return;
-    }
-    log_message("consens %s: %s", rollback->remote.command,
-                is_alone ? "to take this back:"
-                         : "to preview taking this back, with the writes that other "
-                           "clients made meanwhile:");
-    hints_print(&rollback->remote, (struct hint){.undone = pages->first_written,
-                                                 .last_undone = pages->last_written,
-                                                 .is_confirmed = is_alone});
 }
 
 /* CLI_CONFLICT: the written state is not exactly the wanted one. */
@@ -175,7 +134,7 @@ static int write_all(struct rollback *rollback)
     }
     const int flushed = console_flush(code);
     if (code == CLI_OK) {
-        print_way_back(rollback);
+        undo_pages_print_way_back(pages);
     } else if (code != CLI_UNKNOWN && pages->txn_count == 0) {
         log_message("consens %s: nothing was written", remote->command);
     } else if (pages->last_code == CONSENS_CHANGES_LOST) {
@@ -221,7 +180,8 @@ static int finish(struct rollback *rollback, int code)
     struct undo_pages *pages = &rollback->pages;
     const bool is_confirmed = rollback->remote.rollback.is_confirmed;
     if (code == CLI_OK) {
-        code = undo_pages_preview(pages, is_confirmed ? NULL : &rollback->report);
+        code = undo_pages_preview(pages, is_confirmed ? NULL : report_page,
+                                  &rollback->report);
         explain_failure(rollback);
     }
     if (code == CLI_OK && pages->backup.kv == NULL) {

@@ -27,6 +27,7 @@ static const struct {
     [UNDO_SKIP_ERASED] = {"skip", "erased", "its old value was erased"},
     [UNDO_SKIP_OLD_RELEASE] = {"skip", "old_release",
                                "a key with a TTL returns only at cluster level 7"},
+    [UNDO_SKIP_TEMPORARY] = {"skip", "temporary", "it has a TTL, an owner or a lease"},
 };
 
 size_t undo_change_bytes(const struct undo_change *change)
@@ -155,23 +156,28 @@ const char *undo_skip_text(enum undo_action action)
     return ACTIONS[action].text;
 }
 
-void undo_change_put_json(struct json *json, const struct undo_change *change)
+void undo_change_put_json_key(struct json *json, const struct undo_change *change)
 {
     const struct operation *write = &change->write;
     json_put_text(json, "action", ACTIONS[change->action].word);
     json_put_bytes(json, "key", write->key);
     json_put_text(json, "reason", ACTIONS[change->action].reason);
-    if (change->action == UNDO_UPDATE || change->action == UNDO_DELETE) {
-        json_put_bytes(json, "current", change->current);
-    }
-    if (change->action == UNDO_CREATE || change->action == UNDO_UPDATE) {
-        json_put_bytes(json, "wanted", write->value);
-    }
     if (write->ttl_ms > 0) {
         json_put_u64(json, "ttl_ms", write->ttl_ms);
         json_put_u64(json, "ttl_left_ms", write->ttl_left_ms);
     }
     if (write->owner.bytes > 0) {
         json_put_bytes(json, "owner", write->owner);
+    }
+}
+
+void undo_change_put_json(struct json *json, const struct undo_change *change)
+{
+    undo_change_put_json_key(json, change);
+    if (change->action == UNDO_UPDATE || change->action == UNDO_DELETE) {
+        json_put_bytes(json, "current", change->current);
+    }
+    if (change->action == UNDO_CREATE || change->action == UNDO_UPDATE) {
+        json_put_bytes(json, "wanted", change->write.value);
     }
 }

@@ -34,6 +34,7 @@ enum undo_action { // clients see these numbers
     UNDO_SKIP_OWNING,
     UNDO_SKIP_ERASED,
     UNDO_SKIP_OLD_RELEASE,
+    UNDO_SKIP_TEMPORARY, // only `consens apply` decides this
     UNDO_ACTIONS,
 };
 
@@ -90,5 +91,7 @@ const char *undo_action_word(enum undo_action action);
 const char *undo_skip_text(enum undo_action action);
 /* Adds the members of a change to an open object. */
 void undo_change_put_json(struct json *json, const struct undo_change *change);
+/* The same without its values. */
+void undo_change_put_json_key(struct json *json, const struct undo_change *change);
 
 #endif

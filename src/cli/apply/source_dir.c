@@ -1,0 +1,217 @@
+#include "cli/apply/source_dir.h"
+
+#include "base/digest.h"
+#include "base/fs/files.h"
+#include "base/text.h"
+#include "cli/console.h"
+#include "cli/deliver/version.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define GIT_NAME ".git" // a directory, or a file in a submodule or a worktree
+
+struct reading {
+    const struct source_dir *dir;
+    struct key_list *keys; // NULL: only the stamp is wanted
+    struct cs_digest stamp;
+    struct cs_buffer name; // of the current entry, from the root
+    struct cs_buffer content;
+    struct error *error; // empty until the first failure
+};
+
+struct level { // one directory
+    struct reading *reading;
+    int version; // the directory that its VERSION_LINK names; -1: none
+};
+
+static int fail(struct reading *reading, const char *what, const char *advice)
+{
+    if (reading->error->text[0] == '\0') {
+        const struct cs_view path = view_of_text(reading->dir->path);
+        const bool has_slash = reading->name.bytes == 0 || key_set_names_folder(path);
+        (void)error_set(reading->error, "\"%s%s%s\" %s%s", console_show_key(path).text,
+                        has_slash ? "" : "/",
+                        console_show_key(view_of_buffer(&reading->name)).text, what,
+                        advice);
+    }
+    return ECANCELED;
+}
+
+static int fail_to_read(struct reading *reading, int error)
+{
+    return fail(reading, "cannot be read: ", files_strerror(error).text);
+}
+
+static int add_key(struct reading *reading, struct cs_view value)
+{
+    const struct kv_item item = {.key = view_of_buffer(&reading->name), .value = value};
+    if (reading->keys == NULL || reading->dir->prefix.bytes + item.key.bytes == 0 ||
+        key_list_add(reading->keys, reading->dir->prefix, item)) {
+        return 0;
+    }
+    reading->name.bytes = 0;
+    return fail(reading, "has " KEY_LIST_TOO_LARGE, ". Check the directory");
+}
+
+static bool is_file(const char *path, const struct stat *status)
+{
+    struct stat other;
+    return path != NULL && stat(path, &other) == 0 && other.st_dev == status->st_dev &&
+           other.st_ino == status->st_ino;
+}
+
+static int read_file(struct reading *reading, const struct disk_tree_entry *entry)
+{
+    const char *const *credentials = reading->dir->credentials;
+    if (is_file(credentials[0], &entry->status) ||
+        is_file(credentials[1], &entry->status)) {
+        return fail(reading, "is the credential of this command",
+                    ", and would become a key. Move it out of the directory");
+    }
+    if (entry->status.st_size > CONSENS_VALUE_BYTES_MAX) {
+        return fail(reading, "is larger than any value can be",
+                    ". Move it out of the directory");
+    }
+    reading->content.bytes = 0;
+    errno = 0;
+    if (disk_tree_read_file(entry->parent, entry->name, CONSENS_VALUE_BYTES_MAX,
+                            &reading->content)) {
+        return add_key(reading, view_of_buffer(&reading->content));
+    }
+    return errno != 0 ? fail_to_read(reading, errno)
+                      : fail(reading, "has changed while it was read",
+                             ". Run the command again");
+}
+
+/* The time of the inode also shows a write that has restored the file's time. */
+static void add_stamp(struct reading *reading, const struct stat *status)
+{
+    const uint64_t words[] = {status->st_ino, (uint64_t)status->st_size,
+                              (uint64_t)status->st_ctim.tv_sec,
+                              (uint64_t)status->st_ctim.tv_nsec,
+                              digest_64(reading->name.data, reading->name.bytes, 0)};
+    digest_add(&reading->stamp, digest_words(words, sizeof words / sizeof *words));
+}
+
+static int read_directory(struct reading *reading, int directory);
+
+static int read_entry(struct reading *reading, const struct disk_tree_entry *entry)
+{
+    const mode_t mode = entry->status.st_mode;
+    const char *fault =
+        tree_find_fault(&(struct key_set_pair){.name = view_of_buffer(&reading->name)});
+    if (fault != NULL) {
+        return fail(reading, "could not be delivered by sync: ", fault);
+    }
+    if (S_ISDIR(mode)) {
+        buffer_append(&reading->name, "/", 1);
+        return read_directory(reading, disk_tree_open(entry->parent, entry->name));
+    }
+    if (S_ISLNK(mode)) {
+        return fail(reading, "is a symbolic link",
+                    ", which could lead to any file of this machine. Put a copy in its "
+                    "place");
+    }
+    if (!S_ISREG(mode)) {
+        return fail(reading, "is neither a regular file nor a directory",
+                    ". Move it out of the directory");
+    }
+    add_stamp(reading, &entry->status);
+    return reading->keys != NULL ? read_file(reading, entry) : 0;
+}
+
+static int visit(void *context, const struct disk_tree_entry *found)
+{
+    const struct level *level = context;
+    struct reading *reading = level->reading;
+    struct disk_tree_entry entry = *found;
+    const size_t bytes = reading->name.bytes;
+    if (strcmp(entry.name, GIT_NAME) == 0 ||
+        (level->version >= 0 && text_begins(entry.name, ".."))) {
+        return 0;
+    }
+    int error = 0;
+    text_append(&reading->name, entry.name);
+    if (level->version >= 0 &&
+        version_is_linked(&(struct version_home){.root = entry.parent}, entry.name)) {
+        entry.parent = level->version;
+        if (fstatat(entry.parent, entry.name, &entry.status, AT_SYMLINK_NOFOLLOW) != 0) {
+            error = fail_to_read(reading, errno);
+        }
+    }
+    error = error == 0 ? read_entry(reading, &entry) : error;
+    reading->name.bytes = bytes;
+    return error;
+}
+
+/* -1 unless VERSION_LINK names a directory beside it. All files then come from that version. */
+static int open_version(int directory)
+{
+    char name[NAME_MAX + 1] = "";
+    const bool is_version = readlinkat(directory, VERSION_LINK, name, NAME_MAX) > 2 &&
+                            text_begins(name, "..") && strchr(name, '/') == NULL;
+    return is_version ? disk_tree_open(directory, name) : -1;
+}
+
+/* Closes the directory, which may be -1 with errno set. tree_find_fault() limits the depth. */
+static int read_directory(struct reading *reading, int directory)
+{
+    if (directory < 0) {
+        return fail_to_read(reading, errno);
+    }
+    struct level level = {reading, open_version(directory)};
+    int error = add_key(reading, view_of(NULL, 0));
+    error = error == 0 ? disk_tree_each(directory, visit, &level) : error;
+    (void)close(level.version);
+    (void)close(directory);
+    return error == 0 ? 0 : fail_to_read(reading, error);
+}
+
+static bool read_root(struct reading *reading)
+{
+    const int root = open(reading->dir->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int error = read_directory(reading, root);
+    buffer_fini(&reading->name);
+    buffer_fini(&reading->content);
+    return error == 0;
+}
+
+bool source_dir_read(struct source_dir *dir,
+                     struct key_list *out_keys,
+                     struct error *out_error)
+{
+    struct reading reading = {.dir = dir, .keys = out_keys, .error = out_error};
+    struct stat status;
+    out_error->text[0] = '\0';
+    if (dir->path[0] == '\0' ||
+        (stat(dir->path, &status) == 0 && is_file("/", &status))) {
+        return error_set(out_error,
+                         "the directory is \"%s\", as if a variable were unset",
+                         console_show_key(view_of_text(dir->path)).text);
+    }
+    const bool is_read = read_root(&reading);
+    dir->stamp = reading.stamp;
+    key_list_sort(out_keys);
+    return is_read;
+}
+
+bool source_dir_is_unchanged(const struct source_dir *dir)
+{
+    struct error error = {0};
+    struct reading reading = {.dir = dir, .error = &error};
+    return read_root(&reading) && reading.stamp.high == dir->stamp.high &&
+           reading.stamp.low == dir->stamp.low;
+}
+
+bool source_dir_omits(struct cs_view name)
+{
+    struct cs_view part;
+    for (struct cs_view rest = name; text_take_part(&rest, '/', &part);) {
+        if (view_is_text(part, GIT_NAME)) {
+            return true;
+        }
+    }
+    return tree_find_fault(&(struct key_set_pair){.name = name}) != NULL;
+}
