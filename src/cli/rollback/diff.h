@@ -1,5 +1,5 @@
 /*
- * diff.h - the lines in which two values differ, for the preview of `rollback` and `undo`:
+ * diff.h - the lines in which two values differ, for the preview of `rollback`, `undo` and `apply`:
  *
  *      11: pool:                 the line before a change
  *     -12:   size: 0             of the current value

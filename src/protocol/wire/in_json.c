@@ -204,6 +204,11 @@ bool in_json_read_part(struct cs_view text,
     }
     *out_line_index = error.line > 0 ? (uint32_t)error.line - 1 : 0;
     if (error.line != 0) {
+        // The parser quotes the text there, which may be a secret, and the message ends up in logs.
+        char *quotation = strstr(error.text, " near '");
+        if (quotation != NULL) {
+            *quotation = '\0';
+        }
         explain(&error, "", out_reason);
     }
     return is_valid;

@@ -37,6 +37,7 @@ for preview in 'apply app/ conf' 'rollback app/ --revision 3' 'undo 4'; do
 done
 is 'on a terminal, undo shows them and apply does not' '1 0' \
     "$(CI='' count_values on_terminal undo 4) $(CI='' count_values on_terminal apply app/ conf)"
+like 'an error of import quotes no value' 'not JSON: invalid escape$' "$(consens import <<<'{"key":"k","value":"hunter2\q"}' 2>&1)"
 
 # ---- the way back through sync
 files odd 'a b=1' $'line\nbreak=1' $'\xff\e[2J=1' -rf=1 '%2F?#=1' .hidden=1 empty= d/..d=1 $'crlf=\xef\xbb\xbfa\r\n\r\n'

@@ -32,7 +32,7 @@ after_failover() { # ARGUMENT...: prints the exit code and the output
     wait "$command"
     echo "$? $(paste -sd ' ' out)"
 }
-like 'the preview succeeds' '^0 .*"red" -> "blue"' "$(after_failover rollback app/ --revision 1)"
+like 'the preview succeeds' '^0 .*"red" -> "blue"' "$(after_failover rollback app/ --revision 1 --values)"
 at=$(date -ud "@$at_s" +%FT%TZ)
 like 'and so does get --at' '^0 .*blue' "$(after_failover get app/color --at "$at")"
 like 'ls --at' '^0 .*app/color' "$(after_failover ls app/ --at "$at")"

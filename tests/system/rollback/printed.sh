@@ -25,11 +25,11 @@ bad=$(contents a/)
 run snapshot save backups/consens-20200101T110000Z.snapshot
 lines="update a/file:|   1: $title|  -2: pool: 0|  +2: pool: 20"
 is 'a terminal gets the changed lines' "$lines" "$(on_terminal undo "$(now)" | head -4 | paste -sd'|')"
-run rollback a/ --revision "$past" --json
+run rollback a/ --revision "$past" --json --values
 is 'JSON has the values' 'pool: 0 pool: 20' "$(jq -r '.current, .wanted' out | grep pool | xargs)"
 SUDO_COMMAND="$consens undo" run undo "$(now)"
 like 'sudo is repeated' '^  sudo .*consens undo' "$(tail -1 err)"
-SUDO_COMMAND=/bin/bash run rollback a/ --revision "$past"
+SUDO_COMMAND=/bin/bash run rollback a/ --revision "$past" --values
 is 'a pipe gets one line for a key' "update a/file: \"${title::40}...\" -> \"${title::40}...\"" "$(sed '$d' out)"
 is '... and stderr the changed lines' "$lines" "$(head -4 err | paste -sd'|')"
 for state in "$good" "$bad" "$good" "$bad"; do
@@ -54,7 +54,7 @@ is 'a time that lies ahead is refused' 2 $?
 # ---- several transactions
 fill m/ 1500 100 && run put m/password old && run clear m/ && cleared=$(now)
 run put m/password new && run put m/0001 "$(printf %0100d 0)"
-run undo "$cleared" m/
+run undo "$cleared" m/ --values
 below 'the preview is bounded' 30000 "$(wc -c <err)"
 like '... and says so' 'more values are not shown' "$(tail -3 err)"
 follow

@@ -18,7 +18,7 @@ like 'without a native port' 'CONSENS_CLIENT=.*exit 4' "$(said rollback a/ --rev
 with_etcd && start 0 CONSENS_LIMITS_HISTORY=$((8 + keys / 2000))M
 bootstrap_cluster --endpoints "$CONSENS_ENDPOINTS"
 until_true 30 c put a/changed old >out 2>&1
-is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" 2>err | head -1)"
+is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" --values 2>err | head -1)"
 
 # ---- one transaction
 { c put a/deleted back && c put a/same 1 && past=$(now) && wanted=$(contents a/) && c snapshot save backup
@@ -26,8 +26,8 @@ is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" 
 before=$(now)
 difference='update a/changed: "new" -> "old"|create a/deleted: "back"|delete a/later: "1"|1 to create, 1 to update, '
 difference+='1 to delete, 0 to skip. Nothing is written without --yes|exit 0'
-is 'the difference' "$difference" "$(printed rollback a/ --revision "$past")"
-is '... to a backup' "$difference" "$(printed rollback a/ --from backup)"
+is 'the difference' "$difference" "$(printed rollback a/ --revision "$past" --values)"
+is '... to a backup' "$difference" "$(printed rollback a/ --from backup --values)"
 is '... of a range, as JSON' 'update false' "$(c rollback a/ --end a/d --from backup --json 2>err | jq -r '.action // .written' | xargs)"
 like 'the whole store needs --all' '--all.*exit 2' "$(said rollback '' --from backup --yes --force)"
 like '... also in an undo' '--all.*exit 2' "$(said undo "$before" '' --yes)"

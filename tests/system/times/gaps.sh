@@ -30,7 +30,7 @@ until_true 30 all_ready
 is 'a crash loses the history before the snapshot' '410 410' \
     "$(code "$(url 0)/app/color?at=$blue") $(code "$(url 0)/app/color?revision=1")"
 like '... so the command also reads from another node' '^0: .*"blue"' "$(outcome on 0 export --at "$blue")"
-like '... as does the confirmation of a rollback' '^0: .*"blue"' "$(outcome on 0 rollback app/ --revision 1)"
+like '... as does the confirmation of a rollback' '^0: .*"blue"' "$(outcome on 0 rollback app/ --revision 1 --values)"
 is '... and history, in both forms' '3 2 1 3 2 1' "$({ on 0 history app/color && on 0 history --prefix app/; } | cut -f1 | xargs)"
 like 'history says where it ends' '^0: 3.*green .*begins at revision 3 .* --from ' "$(CONSENS_DISCOVERY=off outcome on 0 history app/color)"
 
