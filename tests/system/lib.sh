@@ -13,7 +13,7 @@ passed=0
 failed=0
 declare -a ports=() etcd_ports=() pids=() helpers=()
 # `make system` isolates the scripts. One that runs directly must at least not reach its user's cluster or proxy.
-for name in CLUSTER PORT JOIN "${!CONSENS_@}" "${!ETCDCTL_@}"; do [ "$name" = CONSENS_THREADS ] || unset "$name"; done
+for name in CI CLUSTER PORT JOIN "${!CONSENS_@}" "${!ETCDCTL_@}"; do [ "$name" = CONSENS_THREADS ] || unset "$name"; done
 unset name
 export CONSENS_SYSCONFDIR=$work/etc/consens XDG_STATE_HOME=$work/state # not those of this machine
 export TERM=dumb

@@ -55,8 +55,15 @@ struct delivery_options { // of `sync` and `env`
     const char *splay;
 };
 
-struct rollback_options { // also of `undo`
+struct rollback_options { // also of `undo` and `apply`
     bool is_confirmed;
+    bool shows_values;
+};
+
+struct apply_options {
+    const char *source; // --from
+    bool reports_drift;
+    bool may_split;
 };
 
 struct import_options {      // each accepts one kind of loss
@@ -94,6 +101,7 @@ struct remote {
     struct lock_options lock;
     struct delivery_options delivery;
     struct rollback_options rollback;
+    struct apply_options apply;
     struct import_options import;
     struct tls_options tls;
     const char *duration; // brake --for

@@ -57,6 +57,7 @@ runs txn created
 runs lock ran
 for command in status member brake snapshot version completion help; do runs "$command"; done
 begin "$(example sync)" && prints '^ran$' && end
+runs apply '0 to create, 0 to update, 0 to delete'
 begin "$(example watch)"
 is_watched() { consens put app/color red --quiet && [ -s out ]; }
 until_true 20 is_watched
