@@ -304,7 +304,7 @@ enum cs_status kv_check_caller(const struct kv *kv, const struct command *comman
     if (command->generation == 0) { // a token's user, or a caller without a credential
         bool is_known = command->user != 0
                             ? users_find_id(&kv->users, command->user) != NULL
-                            : !kv->accounts.is_enabled;
+                            : command->is_root || !kv->accounts.is_enabled;
         return is_known ? CS_OK : CS_UNAUTHORIZED;
     }
     if (command->user == 0 || !kv->accounts.is_enabled) {

@@ -196,8 +196,8 @@ static struct write_item *new_write(struct write_path *writes,
                                     const struct waiter *waiter,
                                     const struct command *command)
 {
-    bool is_marked = waiter->identity.root != 0 || waiter->identity.is_node ||
-                     waiter->identity.is_inherited;
+    bool is_marked = (waiter->identity.root != 0 && !command->is_root) ||
+                     waiter->identity.is_node || waiter->identity.is_inherited;
     if (!is_marked && command->session == 0) {
         return replica_new_write(writes->replica, command, waiter->id);
     }
