@@ -214,6 +214,38 @@ groups:
           description: >-
             At the quota, the cluster rejects new values. Delete keys, or add disk space or memory to the smallest node.
 
+      # It names the user behind ConsensQuotaNearlyFull.
+      - alert: ConsensUserFillsStore
+        expr: >-
+          max by (namespace, job, cluster, user) (
+            consens_user_bytes / ignoring (user) group_left consens_state_bytes_max > 0.4
+            and ignoring (user) consens_state_bytes / consens_state_bytes_max > 0.8)
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: The user {{ $labels.user }} holds {{ $value | humanizePercentage }} of a nearly full store.
+          description: >-
+            Ask its owners to delete keys. "consens token set NAME --quota SIZE" limits its growth.
+
+      - alert: ConsensUserNearQuota
+        expr: max by (namespace, job, cluster, user) (consens_user_bytes / consens_user_quota_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The user {{ $labels.user }} uses {{ $value | humanizePercentage }} of its quota.
+          description: >-
+            At the quota, its new values are rejected. Delete its keys, or raise the quota with "consens token set".
+
+      - alert: ConsensHistoryCut
+        expr: max by (namespace, job, cluster, user) (consens_history_cut) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The history is shorter than its retention{{ with $labels.user }}, mostly because of the user {{ . }}{{ end }}.
+          description: >-
+            Older changes cannot be undone or watched. Write less, or raise server/limits/history.
+
   - name: consens-requests
     rules:
       - alert: ConsensSlowSyncs

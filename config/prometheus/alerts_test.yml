@@ -244,6 +244,29 @@ tests:
                 At the quota, the cluster rejects new values. Delete keys, or add disk space or memory to the
                 smallest node.
 
+  - name: alerts name the user that fills the store, its quota or the history
+    interval: 1m
+    input_series:
+      - {series: 'consens_state_bytes{job="consens", instance="n1"}', values: 90+0x15}
+      - {series: 'consens_state_bytes_max{job="consens", instance="n1"}', values: 100+0x15}
+      - {series: 'consens_user_bytes{job="consens", instance="n1", user="logs"}', values: 80+0x15}
+      - {series: 'consens_user_bytes{job="consens", instance="n1", user="pay"}', values: 9+0x15}
+      - {series: 'consens_user_quota_bytes{job="consens", instance="n1", user="pay"}', values: 10+0x15}
+      - {series: 'consens_history_cut{job="consens", instance="n1", user="busy"}', values: 1+0x15}
+      - {series: 'consens_state_bytes{job="consens-b", instance="n1"}', values: 70+0x15}
+      - {series: 'consens_state_bytes_max{job="consens-b", instance="n1"}', values: 100+0x15}
+      - {series: 'consens_user_bytes{job="consens-b", instance="n1", user="logs"}', values: 70+0x15}
+      - {series: 'consens_user_quota_bytes{job="consens-b", instance="n1", user="logs"}', values: 90+0x15}
+      - {series: 'consens_history_cut{job="consens-b", instance="n1"}', values: 0+0x15}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConsensQuotaNearlyFull", job="consens"}', value: 1}
+          - {labels: '{alertname="ConsensUserFillsStore", job="consens", user="logs"}', value: 1}
+          - {labels: '{alertname="ConsensUserNearQuota", job="consens", user="pay"}', value: 1}
+          - {labels: '{alertname="ConsensHistoryCut", job="consens", user="busy"}', value: 1}
+
   - name: many slow syncs alert, and a few do not
     interval: 1m
     input_series:

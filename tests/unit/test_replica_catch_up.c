@@ -114,7 +114,8 @@ static void deliver_ask(struct nodes *nodes, uint32_t to, struct wire_snapshot_a
 static uint64_t time_write(struct nodes *nodes, uint32_t leader)
 {
     nodes_run(nodes, 1);
-    write_quota_note_proposed(nodes->node[leader].replica, 0, (uint64_t)8 << 20);
+    catch_up_note_proposed(&nodes->node[leader].replica->saving.catch_up,
+                           (uint64_t)8 << 20);
     uint64_t began_ms = nodes->now_ms;
     (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 1000);
     return nodes->now_ms - began_ms;

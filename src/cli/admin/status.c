@@ -141,6 +141,7 @@ static void print_status(json_t *status, bool is_ascii)
 enum {
     TABLE_TIMEOUT_MS = 1000,
     FOOTER_ROWS = 6, // a blank line, figures, history, hint, and a prompt of two lines
+    FOOTER_SHARES = 3,
 };
 
 struct screen {
@@ -259,12 +260,41 @@ static void print_reach(const json_t *status)
     }
 }
 
+static void add_size(const char *before, const json_t *bytes, struct cs_buffer *line)
+{
+    if (json_is_integer(bytes)) {
+        text_format(line, "%s%s", before,
+                    terminal_bytes((uint64_t)json_integer_value(bytes)).text);
+    }
+}
+
+/* A lone user without a quota is not worth a line. */
+static bool has_shares(const json_t *status)
+{
+    const json_t *shares = json_object_get(status, "shares");
+    return json_array_size(shares) > 1 ||
+           json_is_integer(json_object_get(json_array_get(shares, 0), "quota_bytes"));
+}
+
+static void print_shares(const json_t *shares)
+{
+    struct cs_buffer line = {};
+    for (size_t i = 0; i < smaller(json_array_size(shares), FOOTER_SHARES); i++) {
+        const json_t *share = json_array_get(shares, i);
+        text_append(&line, i == 0 ? "Largest users: " : ", ");
+        escape_append(&line, in_json_view(json_object_get(share, "user")));
+        add_size(" ", json_object_get(share, "bytes"), &line);
+        add_size(" of ", json_object_get(share, "quota_bytes"), &line);
+    }
+    terminal_say(stdout, "%.*s\n", (int)line.bytes, (const char *)line.data);
+    buffer_fini(&line);
+}
+
 static void print_footer(const json_t *status, size_t hidden_warnings)
 {
     const json_t *revision = json_object_get(status, "revision");
     const json_t *keys = json_object_get(status, "keys");
     const json_t *bytes = json_object_get(status, "bytes");
-    const json_t *quota = json_object_get(status, "bytes_max");
     struct cs_buffer line = {0};
     text_append(&line, "Node ");
     escape_append(&line, in_json_view(json_object_get(status, "node")));
@@ -276,12 +306,12 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
                     plural_of((uint64_t)json_integer_value(keys), "key").text,
                     terminal_bytes((uint64_t)json_integer_value(bytes)).text);
     }
-    if (json_is_integer(quota)) {
-        text_format(&line, " of %s",
-                    terminal_bytes((uint64_t)json_integer_value(quota)).text);
-    }
+    add_size(" of ", json_object_get(status, "bytes_max"), &line);
     terminal_say(stdout, "%.*s\n", (int)line.bytes, (const char *)line.data);
     buffer_fini(&line);
+    if (has_shares(status)) {
+        print_shares(json_object_get(status, "shares"));
+    }
     print_reach(status);
     print_backup(json_object_get(status, "backup_age_ms"));
     (void)printf("--all shows ");
@@ -297,8 +327,9 @@ static void
 print_overview(const struct remote *remote, struct source source, json_t *status)
 {
     const struct winsize size = terminal_size(stdout);
-    struct screen screen = {.columns = size.ws_col,
-                            .rows = remote->shows_all ? SIZE_MAX : size.ws_row};
+    struct screen screen = {
+        .columns = size.ws_col,
+        .rows = remote->shows_all ? SIZE_MAX : minus(size.ws_row, has_shares(status))};
     put_text("", tone_of(status), json_object_get(status, "summary"), &screen);
     text_append(&screen.lines, "\n");
     json_t *members = fetch_members(source);

@@ -179,7 +179,7 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
         }
         inflight_forget(&replica->inflight, item);
         if (refused->status == CS_OVERLOADED || refused->status == CS_DISK_FULL ||
-            refused->status == CS_MEMORY_FULL) {
+            refused->status == CS_MEMORY_FULL || refused->status == CS_QUOTA_EXCEEDED) {
             replica->observer.write_refused(replica->observer.context,
                                             refused->request_ids[i], refused->status);
         } else {
@@ -271,7 +271,7 @@ static bool is_new_frame(struct replica *replica, const struct wire_forward *for
     return true;
 }
 
-/* Queues the frame's commands, and refuses those for which disk or memory has no space. */
+/* Queues the frame's commands, and refuses those for which there is no space. */
 static void take_commands(struct replica *replica, const struct wire_forward *forward)
 {
     struct forwarding *forwarding = &replica->forwarding;
@@ -287,23 +287,27 @@ static void take_commands(struct replica *replica, const struct wire_forward *fo
         replica->inflight.slot_members |= 1u << forward->from;
     }
     start_refusal(replica, forward->from, forward->boot, forward->sequence);
-    bool names_disk = !replica->has_space; // a frame's refusals share one status
+    enum cs_status refusal = CS_OK; // of the requests that are added so far
     for (uint32_t i = 0; i < count; i++) {
         struct command_origin origin = {0};
         struct command command = {0};
         CHECK(batch_take(&reader, &origin, &command));
         enum cs_status status = replica_check_space(replica, &command);
+        status = status == CS_MEMORY_FULL && !replica->has_space ? CS_DISK_FULL : status;
         if (status != CS_OK) {
-            names_disk = names_disk || status == CS_DISK_FULL;
+            if (status != refusal) {
+                send_refusal(replica, refusal);
+                refusal = status;
+            }
             add_refused(replica, origin.request_id);
             continue;
         }
-        struct write_item *item = write_item_new(&replica->writes, &origin, &command);
+        struct write_item *item = write_quota_new_item(replica, &origin, &command);
         item->is_foreign = true;
         item->sequence = forward->sequence;
         write_queue_push(&replica->writes, item);
     }
-    send_refusal(replica, names_disk ? CS_DISK_FULL : CS_MEMORY_FULL);
+    send_refusal(replica, refusal);
 }
 
 static void refuse_commands(struct replica *replica,
@@ -372,7 +376,7 @@ void forward_refuse_all(struct replica *replica)
             }
             add_refused(replica, origin->request_id);
             write_queue_remove(&replica->writes, item);
-            write_item_destroy(&replica->writes, &item);
+            write_quota_end_item(replica, &item);
         }
         item = next;
     }

@@ -117,7 +117,10 @@ void replica_destroy(struct replica **replica_slot)
         return;
     }
     CHECK(replica->writes.own_count + replica->inflight.count == 0);
+    store_shares_note_applied(&replica->growth.shares, UINT64_MAX);
+    CHECK(replica->growth.shares.pending_bytes == 0 || replica->writes.foreign_count > 0);
     write_queue_fini(&replica->writes);
+    store_shares_fini(&replica->growth.shares);
     apply_fini(replica);
     payloads_fini(&replica->payloads);
     kv_destroy(&replica->kv);

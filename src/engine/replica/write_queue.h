@@ -11,6 +11,7 @@
 #define CONSENS_ENGINE_REPLICA_WRITE_QUEUE_H
 
 #include "engine/replica/replica.h"
+#include "engine/replica/store_shares.h"
 #include "protocol/wire/command.h"
 
 #include <bsd/sys/queue.h>
@@ -41,7 +42,8 @@ struct write_item {
     // Log time stops at the first while it is queued, and at the second until it is decided (T5).
     uint64_t queued_limit_ms;
     uint64_t undecided_limit_ms;
-    uint8_t command[]; // command_pack()
+    struct growth_charge charge; // see write_quota_new_item()
+    uint8_t command[];           // command_pack()
 };
 
 struct write_queue {

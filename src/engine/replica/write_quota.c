@@ -1,43 +1,97 @@
 /*
- * write_quota.c - refuses writes for which the disk has no space, or that would take the state past
- * the smallest limit among the nodes (S9).
+ * write_quota.c - refuses writes for which the disk has no space, that would take the state past
+ * the smallest limit among the nodes (S9), or a team past its share or its quota (S15).
  *
  * The leader decides this before it queues a write. Applying never depends on a limit, or the
- * nodes' states would differ. Each write in flight counts as a new key, so that many small ones
- * cannot pass the limit together.
+ * nodes' states would differ. Each write is charged with its growth until it is applied, so that
+ * many cannot pass a limit together.
  */
+#include "base/extremes.h"
 #include "engine/kv/txn/renewal.h"
 #include "engine/paxos/member_health.h"
 #include "engine/replica/internal.h"
 
 enum {
     STORING_BYTES_MIN = 7, // of an operation in a txn that stores a value
+    RESPONSE_BYTES = 128,  // a guess for a stored response, without its key
     ROOM_PART = 16,        // of a small limit: less room than that counts as none
     EXPIRE_MS = 1000,      // between the slots that let stored responses expire
 };
 
-/*
- * There are two counters, so that one can be dropped whenever all of its slots are applied. Their
- * sum covers the writes in flight, and at most twice that.
- */
-static void drop_applied(struct replica *replica)
+struct estimate {
+    uint64_t bytes;       // that the write may add to the state
+    bool is_rough;        // an upper bound, far below all limits; the rest is then empty
+    struct cs_view team;  // of its user
+    uint64_t quota_bytes; // of that team; 0: none
+};
+
+const struct store_shares *replica_shares(const struct replica *replica)
 {
-    struct growth *growth = &replica->growth;
-    if (replica->applied >= growth->older_last) {
-        growth->older_bytes = growth->newer_bytes;
-        growth->older_last = replica->view.length;
-        growth->newer_bytes = 0;
-    }
-    if (replica->applied >= growth->older_last) {
-        growth->older_bytes = 0;
-    }
+    return &replica->growth.shares;
 }
 
-void write_quota_note_proposed(struct replica *replica, uint32_t count, uint64_t bytes)
+/* A quota is for keys: a team that has used it up can still replace its child tokens. */
+static uint64_t
+find_quota(const struct kv *kv, const struct command *command, struct cs_view team)
 {
-    drop_applied(replica);
-    replica->growth.newer_bytes += kv_growth_max(count, bytes);
-    catch_up_note_proposed(&replica->saving.catch_up, bytes);
+    const struct user *user = team.bytes > 0 ? kv_user_by_name(kv, team) : NULL;
+    const uint32_t right = op_row_of(command->op.number)->right;
+    const bool writes_keys = right == NEEDS_WRITE || right == NEEDS_BRANCHES;
+    return user != NULL && writes_keys ? user->quota_bytes : 0;
+}
+
+/*
+ * The rough estimate looks up no key, so it counts an overwrite as growth. Such estimates take at
+ * most half of the room, and therefore never keep another write out.
+ */
+static struct estimate estimate_growth(const struct replica *replica,
+                                       const struct command *command)
+{
+    const struct kv *kv = replica->kv;
+    const struct cs_view team = kv_team_of(kv, command);
+    const uint64_t quota_bytes = find_quota(kv, command, team);
+    const uint64_t start =
+        store_shares_reserve_start(replica_state_limit(replica).bytes_max);
+    const uint64_t bytes_max = kv_growth_max(
+        1 + command->branches.bytes / STORING_BYTES_MIN,
+        command->op.key.bytes + command->op.value.bytes + command->branches.bytes);
+    if (quota_bytes == 0 && replica->growth.shares.pending_bytes + bytes_max <=
+                                minus(start, kv_bytes(kv)) / 2) {
+        return (struct estimate){.bytes = bytes_max, .is_rough = true};
+    }
+    return (struct estimate){kv_growth(kv, command), false, team, quota_bytes};
+}
+
+struct write_item *write_quota_new_item(struct replica *replica,
+                                        const struct command_origin *origin,
+                                        const struct command *command)
+{
+    struct write_item *item = write_item_new(&replica->writes, origin, command);
+    struct estimate growth = estimate_growth(replica, command);
+    if (command->once.bytes > 0) {
+        growth.bytes += kv_growth_max(1, command->once.bytes + RESPONSE_BYTES);
+    }
+    item->charge =
+        store_shares_charge(&replica->growth.shares, growth.team, growth.bytes);
+    if (command->op.number == OP_LEASE_GRANT && replica_is_candidate(replica)) {
+        store_shares_note_lease(&replica->growth.shares, growth.team);
+    }
+    return item;
+}
+
+void write_quota_end_item(struct replica *replica, struct write_item **item)
+{
+    store_shares_release(&replica->growth.shares, &(*item)->charge);
+    write_item_destroy(&replica->writes, item);
+}
+
+void write_quota_flush(struct replica *replica)
+{
+    store_shares_note_applied(&replica->growth.shares, replica->applied);
+    if (replica_lag_ms(replica) != UINT64_MAX) {
+        store_shares_update(&replica->growth.shares, replica->kv,
+                            replica_state_limit(replica).bytes_max, replica->now_ms);
+    }
 }
 
 /*
@@ -66,45 +120,52 @@ static void let_responses_expire(struct replica *replica)
     }
 }
 
-static bool passes_limit(struct replica *replica, const struct command *command)
+/* A team's refusal comes first, because it must not raise the alarm NOSPACE. */
+static enum cs_status check_growth(struct replica *replica, const struct command *command)
 {
-    struct state_limit limit = replica_state_limit(replica);
-    uint64_t bytes_max = limit.bytes_max;
-    if (bytes_max == UINT64_MAX) {
-        return false;
+    const struct store_shares *shares = &replica->growth.shares;
+    const struct kv *kv = replica->kv;
+    store_shares_note_applied(&replica->growth.shares, replica->applied);
+    const struct estimate more = estimate_growth(replica, command);
+    if (more.is_rough) {
+        return CS_OK;
     }
-    drop_applied(replica);
-    const struct growth *growth = &replica->growth;
-    const struct write_queue *queue = &replica->writes;
-    uint64_t queued = (uint64_t)queue->own_count + queue->foreign_count;
-    uint64_t bytes = kv_bytes(replica->kv) + growth->older_bytes + growth->newer_bytes +
-                     kv_growth_max(queued, queue->bytes);
-    uint64_t keys = 1 + command->branches.bytes / STORING_BYTES_MIN;
-    uint64_t request_bytes =
-        command->op.key.bytes + command->op.value.bytes + command->branches.bytes;
-    if (bytes + kv_growth_max(keys, request_bytes) <= bytes_max) {
-        return false; // no key has to be looked up
-    }
+    const struct state_limit limit = replica_state_limit(replica);
+    const uint64_t bytes = kv_bytes(kv) + shares->pending_bytes;
     if (limit.is_for_disk && command->once.bytes > 0 &&
-        has_too_many_responses(replica, command, bytes, bytes_max)) {
-        return true;
+        has_too_many_responses(replica, command, bytes, limit.bytes_max)) {
+        return CS_MEMORY_FULL;
     }
-    uint64_t more = kv_growth(replica->kv, command);
-    bool passes = more > 0 && bytes + more > bytes_max;
-    replica->growth.refused_bytes = passes ? more : growth->refused_bytes;
-    return passes;
+    if (more.bytes == 0) {
+        return CS_OK;
+    }
+    if (more.quota_bytes > 0 &&
+        store_shares_bytes_of(shares, kv, more.team) + more.bytes > more.quota_bytes) {
+        return CS_QUOTA_EXCEEDED;
+    }
+    if (!store_shares_allow(shares, kv, limit.bytes_max, more.team, more.bytes)) {
+        return CS_MEMORY_FULL;
+    }
+    if (bytes + more.bytes > limit.bytes_max) {
+        replica->growth.refused_bytes = more.bytes;
+        return CS_MEMORY_FULL;
+    }
+    return CS_OK;
 }
 
 /*
  * Decides the alarm NOSPACE: true if the largest value no longer fits, which every node can tell. A
  * very small limit would always raise it, so there a fraction of the limit counts instead, or the
- * size of the write that the leader last refused.
+ * size of the write that the leader last refused. A reserve is room while it has a team's step.
  */
 bool replica_lacks_room(const struct replica *replica)
 {
     uint64_t bytes_max = replica_state_limit(replica).bytes_max;
     uint64_t largest = kv_growth_max(1, LIMIT_VALUE_BYTES);
     uint64_t needed = bytes_max / ROOM_PART < largest ? bytes_max / ROOM_PART : largest;
+    if (replica->growth.shares.is_shared) {
+        needed = smaller(needed, store_shares_step(bytes_max));
+    }
     uint64_t refused = replica->growth.refused_bytes;
     needed = refused > needed && refused < bytes_max / 2 ? refused : needed;
     return kv_bytes(replica->kv) + needed > bytes_max;
@@ -135,9 +196,10 @@ enum cs_status replica_check_space(struct replica *replica, const struct command
     if (lacks_disk(replica, command)) {
         return CS_DISK_FULL;
     }
-    if (replica_is_candidate(replica) && passes_limit(replica, command)) {
+    enum cs_status status =
+        replica_is_candidate(replica) ? check_growth(replica, command) : CS_OK;
+    if (status == CS_MEMORY_FULL) {
         let_responses_expire(replica);
-        return CS_MEMORY_FULL;
     }
-    return CS_OK;
+    return status;
 }

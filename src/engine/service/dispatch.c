@@ -11,7 +11,7 @@
 
 /*
  * Gathers the figures that the node keeps outside the service, and adds the service's own. Only
- * etcd's clients depend on the history's length, so only a node with that API warns about it.
+ * etcd's clients list again after a miss in the history, so only a node with that API warns of one.
  */
 static void describe(const struct service *service, struct security_stats *out)
 {
@@ -19,9 +19,14 @@ static void describe(const struct service *service, struct security_stats *out)
     if (callbacks->describe != NULL) {
         callbacks->describe(callbacks->context, out);
     }
-    if (service->settings.etcd_url != NULL && service->settings.etcd_url[0] != '\0') {
-        history_misses_warn(&service->responder.misses, service->replica,
-                            &out->warnings[NODE_STATS_WARNING_HISTORY]);
+    const struct history_misses *misses = &service->responder.misses;
+    struct error *history = &out->warnings[NODE_STATS_WARNING_HISTORY];
+    history_misses_warn_of_cut(misses, service->replica, history);
+    if (view_of_text(service->settings.etcd_url).bytes > 0) {
+        history_misses_warn(misses, service->replica, history);
+    }
+    if (history->text[0] != '\0' && !out->hides_users) {
+        history_writers_add_heaviest(&misses->writers, history);
     }
     out->usage = &service->responder.usage;
     out->too_old_peers = peer_reports_find_too_old(&service->peer_reports);
@@ -99,6 +104,7 @@ static void serve_local(struct service *service,
     uint32_t warning_count = 0;
     struct overview overview = {0};
     if (op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
+        stats.hides_users = user == NULL;
         describe(service, &stats);
         warning_count =
             warnings_collect(service->replica, &service->settings, &stats, &warnings);

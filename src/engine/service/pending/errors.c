@@ -3,6 +3,7 @@
 #include "base/plural.h"
 #include "engine/paxos/member.h"
 #include "engine/paxos/member_health.h"
+#include "engine/replica/store_shares.h"
 #include "engine/service/members/advice.h"
 #include "engine/service/members/member_set.h"
 
@@ -330,6 +331,18 @@ bool errors_add_etcd_quota(const struct replica *replica, struct error *out)
     return true;
 }
 
+void errors_add_reserve(const struct replica *replica, struct error *out)
+{
+    const uint64_t bytes_max = replica_state_limit(replica).bytes_max;
+    if (replica_shares(replica)->is_shared && bytes_max != UINT64_MAX) {
+        error_add(
+            out,
+            ". The space above %llu bytes is a reserve for all users, of which each "
+            "gets only a small part",
+            (unsigned long long)store_shares_reserve_start(bytes_max));
+    }
+}
+
 static void add_memory_full(const struct replica *replica, struct error *out)
 {
     struct state_limit limit = replica_state_limit(replica);
@@ -358,6 +371,7 @@ static void add_memory_full(const struct replica *replica, struct error *out)
                   "Delete keys, or give that node more memory",
                   bytes, name, bytes_max);
     }
+    errors_add_reserve(replica, out);
     error_add(out, ". Reads, deletes and writes that add no data still work");
 }
 

@@ -29,5 +29,7 @@ const char *errors_voters_word(const struct replica *replica);
 bool errors_add_learners(const struct replica *replica, struct error *out);
 /* Explains why this node does not vote or serve yet. Returns false if it does. */
 bool errors_add_repair(const struct replica *replica, struct error *out);
+/* Appends a sentence about the reserve (S15), if the store has one. */
+void errors_add_reserve(const struct replica *replica, struct error *out);
 
 #endif

@@ -43,6 +43,7 @@ struct security_stats { // all 0 before the node fills it in
     const struct caller_usage *usage;           // the service adds this
     uint32_t cut_peers;                         // and this: peer_reports_find_cut()
     uint32_t too_old_peers;                     // and peer_reports_find_too_old()
+    bool hides_users; // the service sets it for a caller without a credential
 };
 
 /* `security` is an enum service_security. */

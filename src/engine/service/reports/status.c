@@ -10,6 +10,7 @@
 #include "engine/service/reports/endpoints.h"
 #include "engine/service/reports/health.h"
 #include "engine/service/reports/memory_report.h"
+#include "engine/service/reports/share_report.h"
 #include "engine/wal/fields.h"
 #include "protocol/wire/traffic.h"
 #include "protocol/wire/user.h"
@@ -177,6 +178,10 @@ static enum cs_status respond_status(const struct status_facts *facts,
     write_log(facts, &json);
     write_disk(facts, &json);
     history_misses_write_status(facts->misses, facts->replica, &json);
+    if (!facts->stats->hides_users) {
+        history_misses_write_cutter(facts->misses, facts->replica, &json);
+        share_report_write_status(replica_state(facts->replica), &json);
+    }
     memory_report_write_status(&json);
     write_members(facts->overview, &json);
     write_assessment(facts, &json);
@@ -451,6 +456,11 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     memory_report_write_metrics(out);
     write_snapshots(replica, out);
     history_misses_write_metrics(facts->misses, replica, out);
+    history_misses_write_cut_metric(facts->misses, replica, facts->stats->hides_users,
+                                    out);
+    if (!facts->stats->hides_users) {
+        share_report_write_metrics(replica_state(replica), out);
+    }
     write_lag(replica, out);
     write_memberships(replica, out);
     overview_write_metrics(facts->overview, out);

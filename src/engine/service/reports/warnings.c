@@ -10,6 +10,7 @@
 #include "engine/service/pending/errors.h"
 #include "engine/service/reports/health.h"
 #include "engine/service/reports/memory_report.h"
+#include "engine/service/reports/share_report.h"
 
 enum {
     ROUND_TRIP_WARNING_MS = 500, // the election timers adapt up to this round trip
@@ -281,7 +282,9 @@ static void warn_of_settings(const struct service_settings *settings, struct lis
 }
 
 /* Appends how full the store is, and the remedy. */
-static void add_quota(const struct replica *replica, struct error *out)
+static void add_quota(const struct replica *replica,
+                      const struct security_stats *stats,
+                      struct error *out)
 {
     const struct state_limit limit = replica_state_limit(replica);
     error_add(out, "%s", limit.bytes_max != UINT64_MAX ? ": " : "");
@@ -297,6 +300,10 @@ static void add_quota(const struct replica *replica, struct error *out)
             limit.is_for_disk ? "disk space" : "memory",
             limit.is_for_disk ? "enlarge the volume" : "raise server/limits/memory");
     }
+    errors_add_reserve(replica, out);
+    if (!stats->hides_users) {
+        share_report_add_fillers(replica, out);
+    }
     // That command needs the ZeroMQ port, which a node that starts as etcd may lack.
     if (replica_member_info(replica, replica_settings_of(replica)->core.member_index)
             ->client[0] != '\0') {
@@ -304,7 +311,9 @@ static void add_quota(const struct replica *replica, struct error *out)
     }
 }
 
-static void warn_of_space(const struct replica *replica, struct list *list)
+static void warn_of_space(const struct replica *replica,
+                          const struct security_stats *stats,
+                          struct list *list)
 {
     const struct replica_storage storage = replica_storage_of(replica);
     uint64_t bytes = kv_bytes(replica_state(replica));
@@ -330,12 +339,12 @@ static void warn_of_space(const struct replica *replica, struct list *list)
     uint64_t bytes_max = replica_state_limit(replica).bytes_max;
     if (bytes >= bytes_max - bytes_max / GROWTH_WARNING_PART) {
         error_add(&list->next, "the store is nearly full");
-        add_quota(replica, &list->next);
+        add_quota(replica, stats, &list->next);
         warn(list, "quota", list->next.text);
     }
     if (replica_lacks_room(replica)) {
         error_add(&list->next, "the store is out of space (alarm NOSPACE)");
-        add_quota(replica, &list->next);
+        add_quota(replica, stats, &list->next);
         warn(list, "nospace", list->next.text);
     }
     const struct replica_settings *own = replica_settings_of(replica);
@@ -402,7 +411,7 @@ uint32_t warnings_collect(const struct replica *replica,
     for (uint32_t i = 0; i < NODE_STATS_WARNINGS; i++) {
         warn(&list, NAMES[i], stats->warnings[i].text);
     }
-    warn_of_space(replica, &list);
+    warn_of_space(replica, stats, &list);
     warn(&list, "memory",
          memory_report_add_warning(stats->usage, &list.next) ? list.next.text : NULL);
     warn(&list, "stopping",

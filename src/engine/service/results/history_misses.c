@@ -6,11 +6,31 @@
 #include "engine/kv/history/history.h"
 #include "engine/service/times/timeline.h"
 
-enum { MEBIBYTE = 1048576 };
+enum {
+    MEBIBYTE = 1048576,
+    CUT_WARNING_MS = 3600 * 1000, // after the last early cut
+};
+
+/* Nobody misses the revisions that a client of etcd's API has compacted. */
+static void note_cut(struct history_misses *misses, const struct replica *replica)
+{
+    const struct kv *kv = replica_state(replica);
+    const struct history_limits *limits = &kv_history(kv)->limits;
+    const struct history_cut *cut = &kv_history(kv)->cut;
+    const bool is_early = cut->kept_ms < limits->retention_ms ||
+                          cut->kept_revisions < limits->retention_revisions;
+    if (cut->revision != misses->cut_revision && is_early &&
+        cut->revision > kv_compaction_mark(kv)) {
+        misses->cut_until_ms = replica_now_ms(replica) + CUT_WARNING_MS;
+    }
+    misses->cut_revision = cut->revision;
+}
 
 void history_misses_sample(struct history_misses *misses, const struct replica *replica)
 {
     uint64_t now_ms = replica_now_ms(replica);
+    note_cut(misses, replica);
+    history_writers_sample(&misses->writers, kv_history(replica_state(replica)));
     // A restored node skips revisions when it enters its cluster, which is before it has a leader.
     if (now_ms >= misses->next_sample_ms &&
         replica_view(replica)->leader_index != NO_MEMBER) {
@@ -83,6 +103,53 @@ static uint64_t find_age_ms(const struct history_misses *misses,
     return larger(replica_age_ms(replica, change.time_ms),
                   seen_ms != 0 ? larger(misses->timeline->last.wall_ms, seen_ms) - seen_ms
                                : 0);
+}
+
+static bool is_cut(const struct history_misses *misses, const struct replica *replica)
+{
+    return replica_now_ms(replica) < misses->cut_until_ms;
+}
+
+void history_misses_warn_of_cut(const struct history_misses *misses,
+                                const struct replica *replica,
+                                struct error *out)
+{
+    if (is_cut(misses, replica)) {
+        (void)error_set(
+            out,
+            "the history is full, and has dropped changes before their retention ended: "
+            "its %llu MiB reach back %llu s. Watches, rollbacks and reads of older "
+            "revisions fail. Write less, shorten server/limits/retention, or raise "
+            "server/limits/history if the node has the memory",
+            (unsigned long long)replica_settings_of(replica)->history_bytes / MEBIBYTE,
+            (unsigned long long)find_age_ms(misses, replica) / 1000);
+    }
+}
+
+void history_misses_write_cutter(const struct history_misses *misses,
+                                 const struct replica *replica,
+                                 struct json *json)
+{
+    const char *name = history_writers_find_heaviest(&misses->writers).name;
+    if (is_cut(misses, replica) && name[0] != '\0') {
+        json_put_text(json, "history_cut_by", name);
+    }
+}
+
+void history_misses_write_cut_metric(const struct history_misses *misses,
+                                     const struct replica *replica,
+                                     bool hides_users,
+                                     struct cs_buffer *out)
+{
+    const struct metric_label user[] = {
+        {"user", history_writers_find_heaviest(&misses->writers).name},
+        {}};
+    const bool has_user =
+        is_cut(misses, replica) && !hides_users && user[0].value[0] != '\0';
+    struct metric cut = metric_of(out, "gauge", "consens_history_cut",
+                                  "1 for an hour after the history has dropped changes "
+                                  "early, with the heaviest writer.");
+    metric_add(&cut, has_user ? user : NULL, is_cut(misses, replica));
 }
 
 void history_misses_warn(const struct history_misses *misses,

@@ -4,7 +4,7 @@
  *
  * A miss deserves a warning only if a larger history would have prevented it: this run has applied
  * the change within the retention time. A restart, a restore, or a client that was away for longer
- * causes none.
+ * causes none. A full history that drops changes before their retention ends warns at once.
  *
  * Thread: engine only.
  */
@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "base/json.h"
 #include "engine/replica/inspect.h"
+#include "engine/service/results/history_writers.h"
 
 enum { HISTORY_MISSES_SAMPLES = 30 }; // in the retention time
 
@@ -31,6 +32,9 @@ struct history_misses { // begins zeroed, but for `timeline`
     struct revision_sample samples[HISTORY_MISSES_SAMPLES]; // a ring
     uint64_t sample_count;
     uint64_t next_sample_ms;
+    uint64_t cut_revision; // the history's, in the last turn
+    uint64_t cut_until_ms; // the warning of an early cut lasts so long
+    struct history_writers writers;
 };
 
 /* Call it in each turn. */
@@ -46,6 +50,18 @@ enum cs_status history_misses_refuse_skipped(const struct kv *kv,
                                              uint64_t revision,
                                              struct error *out_why);
 
+/* Leaves `out` unchanged unless the history has lately dropped changes before their time. */
+void history_misses_warn_of_cut(const struct history_misses *misses,
+                                const struct replica *replica,
+                                struct error *out);
+/* These two name the heaviest writer, during that warning. */
+void history_misses_write_cutter(const struct history_misses *misses,
+                                 const struct replica *replica,
+                                 struct json *json);
+void history_misses_write_cut_metric(const struct history_misses *misses,
+                                     const struct replica *replica,
+                                     bool hides_users,
+                                     struct cs_buffer *out);
 /* For a node with an etcd port. Leaves `out` unchanged if there is no reason to warn. */
 void history_misses_warn(const struct history_misses *misses,
                          const struct replica *replica,
