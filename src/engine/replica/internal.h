@@ -217,16 +217,18 @@ void apply_enter_cluster(struct replica *replica);
 
 /* ---- write_quota.c: writes that make the state larger (S9) ---- */
 
-struct growth { // upper bounds of the growth by proposed writes that are not applied yet
-    uint64_t older_bytes; // in slots up to older_last
-    cs_slot older_last;
-    uint64_t newer_bytes;
+struct growth {
+    struct store_shares shares;
     uint64_t refused_bytes; // the growth of the last write that the limit refused
     uint64_t expire_at_ms;  // a refusal may ask for an empty slot again then
 };
 
-/* `count` writes of `bytes` in total have been proposed. */
-void write_quota_note_proposed(struct replica *replica, uint32_t count, uint64_t bytes);
+/* Like write_item_new() and write_item_destroy(). The item is charged with its growth. */
+struct write_item *write_quota_new_item(struct replica *replica,
+                                        const struct command_origin *origin,
+                                        const struct command *command);
+void write_quota_end_item(struct replica *replica, struct write_item **item);
+void write_quota_flush(struct replica *replica);
 
 /* ---- snapshot_receiver.c: a snapshot from a peer ---- */
 

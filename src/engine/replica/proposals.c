@@ -26,7 +26,7 @@ struct write_item *replica_new_write(struct replica *replica,
         .boot = replica->settings.core.boot,
         .request_id = request_id,
     };
-    return write_item_new(&replica->writes, &origin, command);
+    return write_quota_new_item(replica, &origin, command);
 }
 
 void replica_submit(struct replica *replica, struct write_item *item)
@@ -45,8 +45,12 @@ void replica_withdraw(struct replica *replica, struct write_item *item)
 
 void replica_end_write(struct replica *replica, struct write_item **item)
 {
+    if ((*item)->state == WRITE_PROPOSED) { // it may still be applied
+        store_shares_release_at(&replica->growth.shares, &(*item)->charge,
+                                replica->view.length);
+    }
     replica_withdraw(replica, *item);
-    write_item_destroy(&replica->writes, item);
+    write_quota_end_item(replica, item);
 }
 
 bool replica_has_queued_writes(const struct replica *replica)
@@ -57,12 +61,13 @@ bool replica_has_queued_writes(const struct replica *replica)
 /* ---- proposing ---- */
 
 /* The first `count` items of the queue are in the log now, which decides their outcome. */
-static void note_proposed(struct replica *replica, uint32_t count)
+static void note_proposed(struct replica *replica, cs_slot slot, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
         if (item->is_foreign) {
+            store_shares_release_at(&replica->growth.shares, &item->charge, slot);
             write_item_destroy(&replica->writes, &item);
         } else {
             inflight_add(&replica->inflight, item, WRITE_PROPOSED,
@@ -93,8 +98,8 @@ static bool propose_batch(struct replica *replica)
     }
     CHECK(slot > replica->applied);
     renewals_note_proposed(replica, slot, pack.count);
-    note_proposed(replica, pack.count);
-    write_quota_note_proposed(replica, pack.count, pack.payload.bytes);
+    note_proposed(replica, slot, pack.count);
+    catch_up_note_proposed(&replica->saving.catch_up, pack.payload.bytes);
     replica->inflight.slot_members = 0;
     replica->gather_until_ms = replica->now_ms + find_gather_ms(replica);
     return true;
@@ -319,6 +324,7 @@ static void ask_for_slot(struct replica *replica)
 
 void replica_flush_writes(struct replica *replica)
 {
+    write_quota_flush(replica);
     forward_refuse_orphans(replica);
     forward_check_link(replica);
     enum cs_status refusal = liveness_link_refusal(replica, QUORUM_PATIENCE_MS);
