@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/escape.h"
+#include "base/line_queue.h"
 #include "base/masking.h"
 #include "base/spare.h"
 
@@ -32,15 +33,13 @@ enum {
     NAME_BYTES = 32,
     HEAD_BYTES = 40 + NAME_BYTES,
     NOTE_BYTES = 256, // reserved in the queue for the count of dropped lines
-    WRITER_STACK_BYTES = 128 * 1024,  // the minimum on arm64
-    KEPT_BYTES = 4 * LOG_QUEUE_BYTES, // a larger buffer shrinks once it is written
+    WRITER_STACK_BYTES = 128 * 1024, // the minimum on arm64
+    RETRY_MS = 100,                  // after a failed write of audit lines
 };
 
 struct lines {
     size_t bytes;
-    size_t share_bytes[LOG_SHARES];
-    size_t capacity_bytes; // always leaves room for the rest of LOG_SHARE_EVENTS
-    char *text;
+    char text[LOG_QUEUE_BYTES];
 };
 
 static atomic_int level_now = LOG_LEVEL_INFO;
@@ -57,6 +56,8 @@ static bool is_journal;
 static struct lines buffers[2];
 static struct lines *filled = &buffers[0]; // the other one belongs to the writer
 static uint64_t dropped_count;             // since the writer last took lines
+static struct line_queue audit_queues[LOG_AUDIT_SHARES];
+static uint64_t lost_count; // of audit lines
 static bool has_writer;
 static bool is_writing;
 static pthread_cond_t has_lines = PTHREAD_COND_INITIALIZER;
@@ -106,8 +107,8 @@ void log_detect_journal(void)
     is_journal = stream != NULL && strcmp(stream, own) == 0;
 }
 
-/* If stderr is closed, the text is dropped. */
-static void write_all(const char *text, size_t bytes)
+/* Returns the number of bytes at the end that stderr has refused, because it is closed or full. */
+static size_t write_all(const char *text, size_t bytes)
 {
     while (bytes > 0) {
         ssize_t written = write(STDERR_FILENO, text, bytes);
@@ -118,9 +119,10 @@ static void write_all(const char *text, size_t bytes)
             struct pollfd waited = {.fd = STDERR_FILENO, .events = POLLOUT};
             (void)poll(&waited, 1, -1);
         } else if (errno != EINTR) {
-            return;
+            break;
         }
     }
+    return bytes;
 }
 
 /* Each write has whole lines, and a size that a pipe keeps intact if other processes write too. */
@@ -132,7 +134,19 @@ static void write_lines(const struct lines *lines)
             bytes--;
         }
         atomic_store(&write_began_ms, clock_now_ms());
-        write_all(lines->text + at, bytes);
+        (void)write_all(lines->text + at, bytes);
+    }
+    atomic_store(&write_began_ms, 0);
+}
+
+/* Never gives up, so that the next start repeats the lines if stderr does not recover. */
+static void write_chunk(const struct line_chunk *chunk)
+{
+    size_t left_bytes = chunk->bytes;
+    atomic_store(&write_began_ms, clock_now_ms());
+    while ((left_bytes = write_all(chunk->text + chunk->bytes - left_bytes, left_bytes)) >
+           0) {
+        (void)poll(NULL, 0, RETRY_MS);
     }
     atomic_store(&write_began_ms, 0);
 }
@@ -247,51 +261,56 @@ static void insert_priorities(void)
     }
 }
 
-static bool resize(struct lines *lines, size_t capacity_bytes)
+static void end_line(void)
 {
-    char *text = realloc(lines->text, capacity_bytes);
-    if (text != NULL) {
-        lines->text = text;
-        lines->capacity_bytes = capacity_bytes;
-    }
-    return text != NULL;
-}
-
-/* Events need no allocation, so that a lack of memory can be logged. */
-static bool make_room(enum log_share share)
-{
-    size_t bytes = filled->bytes + line_bytes + LOG_QUEUE_BYTES;
-    return share == LOG_SHARE_EVENTS || bytes <= filled->capacity_bytes ||
-           resize(filled, bytes + bytes / 2);
-}
-
-/* Queues the line, or drops it if its share would exceed `bytes_max`. */
-static void queue_in(enum log_share share, size_t bytes_max)
-{
-    masking_hide_tokens(line, line_bytes);
-    if (share == LOG_SHARE_EVENTS) { // the key of an audited write may be a hash
-        masking_hide_secrets(line, line_bytes);
-    }
     if (is_journal) {
         insert_priorities();
     }
     line[line_bytes++] = '\n';
+}
+
+/* Drops the line if the queue would exceed `bytes_max`. It allocates nothing, so it can log a lack of memory. */
+static void queue_line(size_t bytes_max)
+{
+    masking_hide_tokens(line, line_bytes);
+    masking_hide_secrets(line, line_bytes);
+    end_line();
     if (!has_writer) {
-        write_all(line, line_bytes);
-    } else if (filled->share_bytes[share] + line_bytes > bytes_max || !make_room(share)) {
+        (void)write_all(line, line_bytes);
+    } else if (filled->bytes + line_bytes > bytes_max) {
         dropped_count++;
     } else {
         memcpy(filled->text + filled->bytes, line, line_bytes);
         filled->bytes += line_bytes;
-        filled->share_bytes[share] += line_bytes;
         (void)pthread_cond_signal(&has_lines);
     }
     line_bytes = 0;
 }
 
-static void queue_line(size_t bytes_max)
+/* It does not mask hexadecimal digits, because the key of a write may be a hash. */
+static void queue_audit_line(const struct audit_line *audited)
 {
-    queue_in(LOG_SHARE_EVENTS, bytes_max);
+    struct line_queue *queue = &audit_queues[audited->share];
+    bool has_room =
+        queue->bytes < LOG_AUDIT_BYTES || (audited->is_admitted && !is_stalled());
+    masking_hide_tokens(line, line_bytes);
+    end_line();
+    if (!has_writer) {
+        (void)write_all(line, line_bytes);
+    } else if (has_room && line_queue_push(queue, audited->slot, line, line_bytes)) {
+        (void)pthread_cond_signal(&has_lines);
+    } else {
+        dropped_count++;
+        lost_count++;
+    }
+    line_bytes = 0;
+}
+
+static bool has_unwritten(void)
+{
+    return filled->bytes > 0 || dropped_count > 0 ||
+           audit_queues[LOG_SHARE_ADMINISTRATION].first != NULL ||
+           audit_queues[LOG_SHARE_WRITES].first != NULL;
 }
 
 /* ---- the writer -------------------------------------------------------------------- */
@@ -310,11 +329,15 @@ static struct lines *take_lines(void)
     return taken;
 }
 
-static void clear(struct lines *lines)
+/* Releases the lock meanwhile. The chunk counts as unwritten until stderr has all of it. */
+static void write_next_chunk(struct line_queue *queue)
 {
-    *lines = (struct lines){.capacity_bytes = lines->capacity_bytes, .text = lines->text};
-    if (lines->capacity_bytes > KEPT_BYTES) {
-        (void)resize(lines, KEPT_BYTES);
+    const struct line_chunk *chunk = line_queue_seal(queue);
+    if (chunk != NULL) {
+        (void)pthread_mutex_unlock(&lock);
+        write_chunk(chunk);
+        (void)pthread_mutex_lock(&lock);
+        line_queue_pop(queue);
     }
 }
 
@@ -324,15 +347,17 @@ static void *run_writer(void *context)
     (void)context;
     (void)pthread_mutex_lock(&lock);
     while (true) {
-        while (filled->bytes == 0) {
+        while (!has_unwritten()) {
             (void)pthread_cond_wait(&has_lines, &lock);
         }
         struct lines *taken = take_lines();
         is_writing = true;
         (void)pthread_mutex_unlock(&lock);
         write_lines(taken);
-        clear(taken);
+        taken->bytes = 0;
         (void)pthread_mutex_lock(&lock);
+        write_next_chunk(&audit_queues[LOG_SHARE_ADMINISTRATION]);
+        write_next_chunk(&audit_queues[LOG_SHARE_WRITES]);
         is_writing = false;
         (void)pthread_cond_broadcast(&is_written);
     }
@@ -371,7 +396,6 @@ int log_start_writer(void)
 {
     pthread_condattr_t attributes;
     CHECK(!has_writer);
-    CHECK(resize(&buffers[0], LOG_QUEUE_BYTES) && resize(&buffers[1], LOG_QUEUE_BYTES));
     CHECK(pthread_condattr_init(&attributes) == 0);
     CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
     CHECK(pthread_cond_init(&is_written, &attributes) == 0);
@@ -393,7 +417,7 @@ void log_flush(void)
                                    .tv_nsec = (long)(until_ms % 1000) * 1000000};
     int error = 0;
     (void)pthread_mutex_lock(&lock);
-    while (has_writer && error == 0 && (filled->bytes > 0 || is_writing)) {
+    while (has_writer && error == 0 && (has_unwritten() || is_writing)) {
         error = pthread_cond_timedwait(&is_written, &lock, &until);
     }
     (void)pthread_mutex_unlock(&lock);
@@ -425,29 +449,58 @@ void log_error_in_handler(const char *text)
     size_t bytes = strnlen(text, sizeof own - 1 - (size_t)(end - own));
     memcpy(end, text, bytes);
     end[bytes] = '\n';
-    write_all(own, (size_t)(end - own) + bytes + 1);
+    (void)write_all(own, (size_t)(end - own) + bytes + 1);
 }
 
-void log_audit(enum log_share share, const char *text)
+void log_audit(const struct audit_line *audited)
 {
-    if (share == LOG_SHARE_EVENTS) {
-        log_line(LOG_LEVEL_INFO, "%s", text);
-    } else if (atomic_load(&level_now) >= LOG_LEVEL_INFO) {
-        bool may_exceed = share == LOG_SHARE_WRITES && !is_stalled();
-        (void)pthread_mutex_lock(&lock);
-        append_head(LOG_LEVEL_INFO);
-        append("%s", text);
-        queue_in(share, may_exceed ? SIZE_MAX : LOG_AUDIT_BYTES);
-        (void)pthread_mutex_unlock(&lock);
+    if (audited->share == LOG_SHARE_EVENTS) {
+        log_line(LOG_LEVEL_INFO, "%s", audited->text);
+        return;
     }
+    (void)pthread_mutex_lock(&lock);
+    append_head(LOG_LEVEL_INFO);
+    append("%s", audited->text);
+    queue_audit_line(audited);
+    (void)pthread_mutex_unlock(&lock);
 }
 
-bool log_is_behind(void)
+struct audit_backlog log_audit_backlog(void)
+{
+    struct audit_backlog backlog = {.is_stalled = is_stalled()};
+    (void)pthread_mutex_lock(&lock);
+    backlog.lost_count = lost_count;
+    for (int share = 0; share < LOG_AUDIT_SHARES; share++) {
+        const struct line_queue *queue = &audit_queues[share];
+        backlog.shares[share].bytes = queue->bytes;
+        backlog.shares[share].queued_count = queue->pushed_count;
+        backlog.shares[share].written_count = queue->popped_count;
+        if (queue->first != NULL &&
+            (backlog.first_slot == 0 || queue->first->slot < backlog.first_slot)) {
+            backlog.first_slot = queue->first->slot;
+        }
+    }
+    (void)pthread_mutex_unlock(&lock);
+    return backlog;
+}
+
+uint64_t log_count_unwritten(uint64_t slot)
 {
     (void)pthread_mutex_lock(&lock);
-    bool is_full = filled->share_bytes[LOG_SHARE_WRITES] >= LOG_AUDIT_BYTES;
+    uint64_t count =
+        line_queue_count_until(&audit_queues[LOG_SHARE_ADMINISTRATION], slot) +
+        line_queue_count_until(&audit_queues[LOG_SHARE_WRITES], slot);
     (void)pthread_mutex_unlock(&lock);
-    return is_full && !is_stalled();
+    return count;
+}
+
+void log_count_lost(uint64_t count)
+{
+    (void)pthread_mutex_lock(&lock);
+    lost_count += count;
+    dropped_count += count;
+    (void)pthread_cond_signal(&has_lines);
+    (void)pthread_mutex_unlock(&lock);
 }
 
 /* Logs prose instead of an event. It may quote untrusted text, so control characters are masked. */

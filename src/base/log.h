@@ -8,8 +8,9 @@
  * blocks on stderr. If stderr blocks, up to LOG_QUEUE_BYTES are queued and further lines are
  * dropped; their count is logged later. Without that thread the caller writes each line itself.
  *
- * Audit lines have shares of their own in the queue. The secret of a token is masked in every line,
- * and outside those shares so are passwords and every run of 64 hexadecimal digits (masking.h).
+ * Audit lines wait in queues of their own, and are written at every level. The secret of a token is
+ * masked in every line, and in all others so are passwords and every run of 64 hexadecimal digits
+ * (masking.h).
  *
  * Thread: any.
  */
@@ -17,6 +18,7 @@
 #define CONSENS_BASE_LOG_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
@@ -24,16 +26,36 @@ enum {
     LOG_LINE_BYTES = 4096, // longer lines are truncated: the size of an atomic pipe write
     LOG_QUEUE_BYTES = 64 * 1024,          // about 400 lines
     LOG_QUEUE_RESERVED_BYTES = 16 * 1024, // reserved for errors and log_message()
-    LOG_AUDIT_BYTES = 4 * 1024 * 1024,    // the share of each kind of audit lines
+    LOG_BEHIND_BYTES = 4 * 1024 * 1024,   // of a share: the node admits no more requests
+    LOG_AUDIT_BYTES = 32 * 1024 * 1024,   // of a share: further lines are lost
     LOG_STALL_MS = 1000, // stderr counts as stalled if one write takes this long
     LOG_FLUSH_MS = 1000,
 };
 
-enum log_share {
-    LOG_SHARE_EVENTS,
+enum log_share { // the audit log's queues take turns, so writes delay administration little
     LOG_SHARE_ADMINISTRATION,
     LOG_SHARE_WRITES,
-    LOG_SHARES
+    LOG_SHARE_EVENTS, // ordinary lines of the level info
+    LOG_AUDIT_SHARES = LOG_SHARE_EVENTS,
+};
+
+struct audit_line {
+    enum log_share share;
+    uint64_t slot; // that is being applied, or the next one
+    bool
+        is_admitted; // this node has admitted its request, while the share was not behind
+    const char *text; // begins with event=
+};
+
+struct audit_backlog {
+    uint64_t first_slot; // no unwritten line has a lower one; 0: all are written
+    uint64_t lost_count; // since the process began
+    bool is_stalled;
+    struct {
+        uint64_t bytes;
+        uint64_t queued_count; // lines, since the process began
+        uint64_t written_count;
+    } shares[LOG_AUDIT_SHARES];
 };
 
 /* Lines above this level are dropped. Default: info. */
@@ -81,12 +103,15 @@ void log_line(enum log_level level, const char *format, ...)
 void log_error_in_handler(const char *text);
 
 /*
- * Logs a line of the audit log, at the level info. LOG_SHARE_WRITES may exceed its size unless
- * stderr is stalled, so the caller must admit no further writes while log_is_behind().
+ * Queues a line of the audit log. An admitted one may exceed LOG_AUDIT_BYTES unless stderr is
+ * stalled. If a write fails, the lines stay queued, as if stderr were stalled.
  */
-void log_audit(enum log_share share, const char *text);
-/* True if LOG_SHARE_WRITES is full, and stderr is not stalled. */
-bool log_is_behind(void);
+void log_audit(const struct audit_line *audited);
+struct audit_backlog log_audit_backlog(void);
+/* The unwritten audit lines up to this slot; it may count a few later ones. */
+uint64_t log_count_unwritten(uint64_t slot);
+/* Counts and reports audit lines that were lost with an earlier process. */
+void log_count_lost(uint64_t count);
 
 /*
  * Prints a plain message without timestamp and level, such as a startup error. It may quote

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "engine/replica/origin.h"
 #include "engine/wal/record.h"
+#include "sim/auditing.h"
 
 #include <stdlib.h>
 
@@ -73,6 +74,7 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
     sim_disk_set_can_reserve(node->disk, world->seed % 4 == 2);
     node->files = sim_disk_files(node->disk);
     shadow_clear(&node->shadow);
+    auditing_reset(node);
     node->clock = (struct sim_clock){0};
     clock_reset(world, node);
     node->log.slowness = 1;
@@ -124,16 +126,21 @@ static void make_settings(struct world *world,
     core->now_ms = clock_own_ms(world, node);
 }
 
-static void make_service(struct node *node, const struct swarm *swarm)
+static void
+make_service(struct world *world, struct node *node, const struct wal_recovery *recovery)
 {
+    const struct swarm *swarm = &world->swarm;
     const struct service_settings settings = {
         .cluster_name = "sim",
         .durability = WAL_SYNC,
         .version = "simulated",
+        .audits_writes = auditing_is_on(world),
+        .audited_slot = auditing_restart(node, recovery),
         .etcd_url = swarm->has_etcd ? "http://sim" : NULL,
         .security = swarm->has_tokens ? SERVICE_MIXED : SERVICE_OPEN};
     const struct service_callbacks callbacks = {.context = &contexts[node->index],
                                                 .respond = answer,
+                                                .audit = auditing_take_line,
                                                 .send_event = tell};
     node->service = service_new(node->replica, &settings, &callbacks);
 }
@@ -197,15 +204,17 @@ void node_start(struct world *world, struct node *node)
         .read_log = read_log,
         .order_snapshot = order_snapshot,
         .set_base = set_base,
+        .first_unaudited = auditing_first_unwritten,
         .trace = trace,
         .begun = monitoring_begun,
         .stepped = monitoring_stepped,
     };
     node->replica = replica_new(&settings, &callbacks, &recovery);
-    make_service(node, &world->swarm);
+    make_service(world, node, &recovery);
     node->is_up = true;
     node->stop_until_ms = NEVER;
     keeping_begin(node, &kv);
+    auditing_note_loaded(node);
     if (!replay_log(world, node, &recovery)) {
         return;
     }
@@ -513,6 +522,7 @@ void node_turn(struct world *world, struct node *node)
     liveness_note(world);
     readiness_note_turn(world, node);
     watchers_judge_turn(world, node);
+    auditing_judge_turn(world, node);
     if (replica_halt(node->replica) != PAXOS_HALT_NONE) {
         end_halted(world, node);
         return;
@@ -576,6 +586,7 @@ static void order_snapshot(void *context, const struct snapshot_order *order)
 static void set_base(void *context, const struct wal_base *base)
 {
     const struct port_context *port = context;
+    auditing_judge_base(port->world, port->node, base->slot);
     logging_set_base(port->world, port->node, base);
 }
 

@@ -586,6 +586,43 @@ static void the_log_waits_for_a_peer_that_catches_up_within_bounds(void **state)
     }
 }
 
+static cs_slot unaudited_slot;
+
+static cs_slot first_unaudited(void *context)
+{
+    (void)context;
+    return unaudited_slot;
+}
+
+static void the_log_waits_for_the_audit_log_within_bounds(void **state)
+{
+    (void)state;
+    enum { LOG_BYTES = 1000 * 1000 };
+    enum { WRITTEN, TOO_LONG, DISK_FULL, WANTED, ENDS };
+    for (int end = 0; end < ENDS; end++) {
+        struct nodes *nodes = nodes_new_saving(1, SLOTS, LOG_BYTES);
+        struct replica *replica = nodes->node[nodes_run_until_led(nodes)].replica;
+        replica->callbacks.first_unaudited = first_unaudited;
+        unaudited_slot = SLOTS;
+        write_slots(nodes, 0, SLOTS + 1);
+        nodes_run(nodes, 5000);
+        assert_int_equal(replica->saving.stage, SAVE_DURABLE);
+        if (end == WRITTEN) {
+            unaudited_slot = replica->saving.head.slot + 1;
+        } else if (end == TOO_LONG) {
+            replica->saving.log_bytes = 6 * (uint64_t)LOG_BYTES;
+        } else if (end == DISK_FULL) {
+            replica->space.usage.log_count = 2;
+            replica->has_space = false;
+        } else {
+            saves_want(replica);
+        }
+        nodes_run(nodes, 10);
+        assert_true(replica->saving.base.slot > 0);
+        nodes_free(&nodes);
+    }
+}
+
 static void the_log_keeps_the_slots_of_an_absent_member_for_a_while(void **state)
 {
     (void)state;
@@ -634,6 +671,7 @@ int main(void)
         cmocka_unit_test(the_log_is_not_cut_before_it_has_the_slot_on_disk),
         cmocka_unit_test(a_snapshot_that_a_peer_reads_stays),
         cmocka_unit_test(the_log_waits_for_a_peer_that_catches_up_within_bounds),
+        cmocka_unit_test(the_log_waits_for_the_audit_log_within_bounds),
         cmocka_unit_test(the_log_keeps_the_slots_of_an_absent_member_for_a_while),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -25,10 +25,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { PIPE_BYTES = 4096, SAID_BYTES = 4 * LOG_AUDIT_BYTES, LINES = 5000 };
-enum {
-    WRITES_MAX = 3 * LOG_AUDIT_BYTES / 1024
-}; // lines of 1 KiB: more than both buffers hold
+enum { PIPE_BYTES = 4096, SAID_BYTES = 2 * LOG_AUDIT_BYTES, LINES = 5000 };
+enum { WRITES_MAX = LOG_AUDIT_BYTES / 1024 }; // lines of 1 KiB: more than a share holds
 
 struct reader { // of a pipe that takes the place of stderr
     int stderr_before;
@@ -176,61 +174,68 @@ static void the_secret_of_a_token_is_masked(void **state)
     assert_non_null(strstr(reader.said, "****\", digest 0000"));
 }
 
-static void read_all_until(const char *last)
+static void read_audit_lines(void)
 {
-    size_t bytes = strlen(last);
-    while (reader.bytes < bytes ||
-           strcmp(reader.said + reader.bytes - bytes, last) != 0) {
+    while (log_audit_backlog().first_slot != 0) {
+        struct pollfd polled = {.fd = reader.end, .events = POLLIN};
+        assert_true(poll(&polled, 1, 1) == 0 || read_more());
+    }
+    log_line(LOG_LEVEL_ERROR, "event=last");
+    while (reader.bytes < 11 ||
+           strcmp(reader.said + reader.bytes - 11, "event=last\n") != 0) {
         assert_true(read_more());
     }
     log_flush();
 }
 
 /* With `is_read`, stderr falls behind but does not stall, however long the loop takes. */
-static uint32_t log_writes_until_behind(const char *text, bool is_read)
+static void log_writes(uint32_t count, bool is_admitted, bool is_read)
 {
-    uint32_t count = 0;
-    while (!log_is_behind() && count < WRITES_MAX) {
-        log_audit(LOG_SHARE_WRITES, text);
-        if (++count % 64 == 0 && is_read) {
+    char text[1024] = "event=write";
+    memset(text + strlen(text), 'x', 1000);
+    for (uint32_t i = 1; i <= count; i++) {
+        log_audit(&(struct audit_line){LOG_SHARE_WRITES, i, is_admitted, text});
+        if (i % 256 == 0 && is_read) {
             assert_true(read_more());
         }
     }
-    return count;
 }
 
-static void writes_displace_no_line_while_stderr_is_read(void **state)
+static void admitted_writes_lose_no_line_while_stderr_is_read(void **state)
 {
     (void)state;
-    char text[1024] = "event=write";
-    memset(text + strlen(text), 'x', 1000);
-    uint32_t count = log_writes_until_behind(text, true);
-    assert_true(count < WRITES_MAX);
-    log_audit(LOG_SHARE_WRITES, text); // it was admitted earlier
-    log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
-    log_line(LOG_LEVEL_INFO, "event=last");
-    read_all_until("event=last\n");
-    assert_int_equal(count_of("event=write"), count + 1);
-    assert_int_equal(count_of("event=token_rm"), 1);
-    assert_false(log_is_behind());
+    log_set_level(LOG_LEVEL_ERROR);
+    log_writes(WRITES_MAX, true, true);
+    log_audit(&(struct audit_line){LOG_SHARE_ADMINISTRATION, WRITES_MAX,
+                                   .text = "event=token_rm"});
+    assert_true(read_until("event=token_rm"));
+    assert_true(log_audit_backlog().shares[LOG_SHARE_WRITES].bytes > LOG_BEHIND_BYTES);
+    read_audit_lines();
+    assert_int_equal(count_of("event=write"), WRITES_MAX);
+    log_set_level(LOG_LEVEL_INFO);
 }
 
 static void a_stalled_stderr_loses_writes_but_not_administration(void **state)
 {
     (void)state;
-    char text[1024] = "event=write";
-    memset(text + strlen(text), 'x', 1000);
-    // The writer blocks with few lines in its own buffer, so only the other one can fill.
-    for (size_t bytes = 0; bytes < 2 * PIPE_BYTES; bytes += sizeof text) {
-        log_audit(LOG_SHARE_WRITES, text);
-    }
-    log_flush();
-    while (log_writes_until_behind(text, false) < WRITES_MAX) {
+    uint64_t lost_before = log_audit_backlog().lost_count;
+    log_writes(2 * PIPE_BYTES / 1024, true, false);
+    while (!log_audit_backlog().is_stalled) {
         (void)poll(NULL, 0, 10);
     }
-    log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
-    read_all_until("stderr did not keep up\"\n");
-    assert_true(count_dropped() >= WRITES_MAX / 2);
+    log_writes(WRITES_MAX, true, false);
+    log_audit(&(struct audit_line){LOG_SHARE_ADMINISTRATION, WRITES_MAX,
+                                   .text = "event=token_rm"});
+    const struct audit_backlog backlog = log_audit_backlog();
+    uint64_t lost = backlog.lost_count - lost_before;
+    assert_int_equal(backlog.first_slot, 1);
+    assert_true(lost > 0);
+    assert_true(backlog.shares[LOG_SHARE_WRITES].bytes <
+                LOG_AUDIT_BYTES + 2 * LOG_LINE_BYTES);
+    assert_in_range(log_count_unwritten(100), 100, 110);
+    read_audit_lines();
+    assert_int_equal(count_dropped(), lost);
+    assert_int_equal(count_of("event=write") + lost, WRITES_MAX + 2 * PIPE_BYTES / 1024);
     assert_int_equal(count_of("event=token_rm"), 1);
 }
 
@@ -304,7 +309,7 @@ int main(void)
                                         release_stderr),
         cmocka_unit_test_setup_teardown(nobody_waits_for_a_reader_that_stands_still,
                                         catch_stderr, release_stderr),
-        cmocka_unit_test_setup_teardown(writes_displace_no_line_while_stderr_is_read,
+        cmocka_unit_test_setup_teardown(admitted_writes_lose_no_line_while_stderr_is_read,
                                         catch_stderr, release_stderr),
         cmocka_unit_test_setup_teardown(
             a_stalled_stderr_loses_writes_but_not_administration, catch_stderr,

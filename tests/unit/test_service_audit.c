@@ -1,17 +1,37 @@
 /* The audit log has administration, some refusals and, on request, writes; never a secret. */
 #include "base/log.h"
+#include "base/text.h"
 #include "engine/service/access/audit.h"
 #include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
+/* The lines of one node, without their field `entry`. */
+static const char *logged_by(uint32_t seat)
+{
+    static char text[64 * 1024];
+    (void)snprintf(text, sizeof text, "%s", (const char *)secure.audit_of[seat].data);
+    for (char *at = text; (at = strstr(at, " entry=")) != NULL;) {
+        const char *rest = at + 1 + strcspn(at + 1, " \n");
+        memmove(at, rest, strlen(rest) + 1);
+    }
+    return text;
+}
+
 static const char *logged(void)
 {
-    return (const char *)secure.audit.data;
+    return logged_by(secure.leader);
+}
+
+static const char *logged_by_follower(void)
+{
+    nodes_run(secure.nodes, 200);
+    return logged_by(secure.follower);
 }
 
 static int count_logged(const char *text)
@@ -38,7 +58,7 @@ static void administration_is_logged_with_its_result(void **state)
     assert_string_equal(
         logged(),
         "event=audit user=root address=::1 operation=token_add key=\"ops\" "
-        "result=created\n"
+        "result=created name=\"ops\" admin=1\n"
         "event=audit user=ops address=::1 operation=token_rm key=\"none\" "
         "result=not_found\n"
         "event=audit user=ops address=::1 operation=tokens result=ok\n"
@@ -77,7 +97,7 @@ static void leases_and_ranges_are_logged_but_no_reads(void **state)
                   CS_OK, "");
     assert_string_equal(
         logged(),
-        "event=audit user=web address=::1 operation=lease_grant lease=7 result=created\n"
+        "event=audit user=web address=::1 operation=lease_grant lease=7 result=created ttl_ms=5000\n"
         "event=audit user=web address=::1 operation=txn put=\"web/a\" lease=7 "
         "clear=\"web/b\" end=\"web/c\" count=0 result=ok branch=then revision=2\n");
 }
@@ -133,7 +153,8 @@ static void ranges_owners_and_leases_that_take_keys_are_always_logged(void **sta
     assert_int_equal(count_logged("::1 deleted=2 revision=4 clear=\"web/k/\"\n"), 1);
     assert_int_equal(count_logged("::1 deleted=11 revision=15 delete=\"web/o\"\n"), 1);
     assert_int_equal(count_logged("::1 deleted=10 revision=26 lease=7\n"), 1);
-    assert_int_equal(count_logged("user=web address=- deleted=2 revision=4 "), 2);
+    assert_non_null(
+        strstr(logged_by_follower(), "user=web address=- deleted=2 revision=4 "));
 }
 
 static void routine_deletions_neither_flood_the_log_nor_hide_a_large_one(void **state)
@@ -194,9 +215,16 @@ static void each_reader_of_a_backup_is_logged_once(void **state)
     assert_int_equal(count_logged("user=ops address=::1 operation=snapshot slot=2 "), 1);
 }
 
-static bool is_behind(void)
+static struct audit_backlog backlog(void *context)
 {
-    return true;
+    (void)context;
+    return secure.backlog;
+}
+
+static void show_backlog(void)
+{
+    secure.nodes->node[secure.leader].service->responder.callbacks.audit_backlog =
+        backlog;
 }
 
 static void a_log_that_is_behind_refuses_only_writes(void **state)
@@ -205,12 +233,123 @@ static void a_log_that_is_behind_refuses_only_writes(void **state)
     secure_set_mode(SERVICE_SECURE, true);
     secure_expect(secure_request("web", OP_PUT, "web/a"), CS_CREATED, "");
     assert_int_equal(secure.share, LOG_SHARE_WRITES);
-    secure.nodes->node[secure.leader].service->responder.callbacks.is_log_behind =
-        is_behind;
+    show_backlog();
+    secure.backlog.shares[LOG_SHARE_WRITES].bytes = LOG_BEHIND_BYTES;
+    secure.backlog.shares[LOG_SHARE_ADMINISTRATION].bytes = LOG_BEHIND_BYTES;
     secure_expect(secure_request("web", OP_PUT, "web/b"), CS_OVERLOADED, "audit log");
     secure_expect(secure_request("web", OP_GET, "web/b"), CS_NOT_FOUND, "");
+    secure.backlog.is_stalled = true;
+    secure_expect(secure_request("web", OP_PUT, "web/b"), CS_CREATED, "");
+    secure.backlog.is_stalled = false;
     secure_remove("web");
     assert_int_equal(secure.share, LOG_SHARE_ADMINISTRATION);
+}
+
+static void a_request_that_bypasses_the_log_waits_for_its_line(void **state)
+{
+    (void)state;
+    show_backlog();
+    uint64_t ticket = secure_send(secure.leader, secure_request("root", OP_TOKENS, ""));
+    nodes_run(secure.nodes, 500);
+    assert_int_equal(count_logged("operation=tokens result=ok"), 1);
+    assert_null(nodes_answer_to(secure.nodes, ticket));
+    secure.backlog.shares[LOG_SHARE_ADMINISTRATION].written_count =
+        secure.backlog.shares[LOG_SHARE_ADMINISTRATION].queued_count;
+    nodes_run(secure.nodes, 2);
+    assert_non_null(nodes_answer_to(secure.nodes, ticket));
+    secure_await(ticket, CS_OK, "\"web\"");
+    secure_expect(secure_request("root", OP_TOKENS, ""), CS_OK,
+                  "\"web\""); // not for ever
+}
+
+static void every_node_logs_a_write_with_its_whole_effect(void **state)
+{
+    (void)state;
+    struct request put = secure_request("web", OP_PUT, "web/lock");
+    put.command.op.ttl_ms = 500;
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(put, CS_CREATED, "");
+    secure_expect(secure_txn("root",
+                             "{'then':[['put','a','hunter2',{'owner':'web/lock'}],"
+                             "['add','q/','hunter2'],['incr','n',77]]}"),
+                  CS_OK, "");
+    put.command.condition = COMMAND_IF_ABSENT;
+    secure_expect(put, CS_PRECONDITION, "");
+    nodes_run(secure.nodes, 1000);
+    secure_expect(secure_request("web", OP_ADD, "web/"), CS_CREATED, "");
+    assert_string_equal(
+        logged_by_follower(),
+        "event=audit user=web address=- operation=put key=\"web/lock\" result=created "
+        "revision=2 ttl_ms=500\n"
+        "event=audit user=root address=- operation=txn put=\"a\" owner=\"web/lock\" "
+        "add=\"q/00000000000000000003\" incr=\"n\" result=ok branch=then revision=3\n"
+        "event=key_removed key=\"web/lock\" reason=expired revision=4\n"
+        "event=key_removed key=\"a\" reason=owner_deleted revision=4\n"
+        "event=audit user=web address=- operation=add key=\"web/\" result=created revision=5 "
+        "created=\"web/00000000000000000005\"\n");
+    assert_int_equal(count_logged("::1 operation=put key=\"web/lock\" result=created "),
+                     1);
+    assert_int_equal(count_logged("result=precondition_failed"), 1);
+}
+
+static void a_token_is_logged_with_all_its_rights(void **state)
+{
+    (void)state;
+    struct cs_buffer json = {0};
+    text_append(&json, "{'monitor':true,'write':[{'base64':'/w=='}],'read':[");
+    for (int i = 0; i < 20; i++) {
+        char prefix[256];
+        (void)snprintf(prefix, sizeof prefix, "'%0200d/'%s", i, i < 19 ? "," : "]}");
+        text_append(&json, prefix);
+    }
+    buffer_append(&json, "", 1);
+    secure_add("ci", (const char *)json.data);
+    buffer_fini(&json);
+    assert_int_equal(count_logged(" read=\"000"), 20);
+    assert_int_equal(count_logged("operation=token_add key=\"ci\" result=created line="),
+                     2);
+    assert_int_equal(count_logged(" write=\"\\xff\" monitor=1"), 1);
+    assert_int_equal(count_logged("admin"), 0);
+}
+
+static void a_user_that_removes_itself_is_named(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    secure_expect(secure_request("ops", OP_TOKEN_RM, "ops"), CS_DELETED, "");
+    assert_non_null(
+        strstr(logged_by_follower(), "user=ops address=- operation=token_rm"));
+}
+
+static void a_write_that_has_timed_out_is_logged_again_when_it_is_applied(void **state)
+{
+    (void)state;
+    struct request put = secure_request("web", OP_PUT, "web/a");
+    put.timeout_ms = 50;
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_cut_follower(true);
+    secure_await(secure_send(secure.follower, put), CS_UNKNOWN, "");
+    secure_cut_follower(false);
+    nodes_run(secure.nodes, 1000);
+    assert_string_equal(
+        logged_by_follower(),
+        "event=audit user=web address=::1 operation=put key=\"web/a\" result=outcome_unknown\n"
+        "event=audit user=web address=- operation=put key=\"web/a\" result=created revision=2\n");
+}
+
+static void only_the_node_that_receives_a_retry_logs_it(void **state)
+{
+    (void)state;
+    struct request put = secure_request("web", OP_PUT, "web/a");
+    put.command.once = view_of_text("first");
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(put, CS_CREATED, "");
+    secure_expect(put, CS_CREATED, "");
+    assert_string_equal(
+        logged(),
+        "event=audit user=web address=::1 operation=put key=\"web/a\" result=created revision=2\n"
+        "event=audit user=web address=::1 operation=put key=\"web/a\" result=created replay=1\n");
+    assert_null(strstr(logged_by_follower(), "replay"));
 }
 
 static void a_token_in_place_of_a_name_is_not_logged(void **state)
@@ -267,6 +406,12 @@ int main(void)
         SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
         SECURE_TEST(each_reader_of_a_backup_is_logged_once),
         SECURE_TEST(a_log_that_is_behind_refuses_only_writes),
+        SECURE_TEST(a_request_that_bypasses_the_log_waits_for_its_line),
+        SECURE_TEST(every_node_logs_a_write_with_its_whole_effect),
+        SECURE_TEST(a_token_is_logged_with_all_its_rights),
+        SECURE_TEST(a_user_that_removes_itself_is_named),
+        SECURE_TEST(a_write_that_has_timed_out_is_logged_again_when_it_is_applied),
+        SECURE_TEST(only_the_node_that_receives_a_retry_logs_it),
         SECURE_TEST(a_token_in_place_of_a_name_is_not_logged),
         SECURE_TEST(a_refusal_names_the_key_that_was_missed),
         SECURE_TEST(refusals_beyond_the_limit_are_only_counted),

@@ -67,6 +67,7 @@ static void begin_slot(struct replica *replica)
     CHECK(slot->entry.slot <= replica->view.decided);
     backlog->is_begun = true;
     backlog->spans_turns = false;
+    backlog->command_index = 0;
     backlog->digest_before = kv_digest(replica->kv);
     backlog->revision_before = kv_revision(replica->kv);
     slot_begin(&backlog->run, replica->kv, &slot->entry, shared_view(slot->payload));
@@ -96,6 +97,12 @@ static void note_command(struct replica *replica, struct slot_run *run)
     replica->observer.command_applied(replica->observer.context, run->command,
                                       &run->response,
                                       is_own ? run->origin->request_id : 0);
+    replica->backlog.command_index++;
+}
+
+uint32_t replica_command_index(const struct replica *replica)
+{
+    return replica->backlog.command_index;
 }
 
 static void end_slot(struct replica *replica)

@@ -132,6 +132,8 @@ static inline bool ballot_is(struct paxos_ballot left, struct paxos_ballot right
 
 const struct kv *replica_state(const struct replica *replica);
 cs_slot replica_applied(const struct replica *replica);
+/* While a command is reported to the observer: its place in the next slot, from 0. */
+uint32_t replica_command_index(const struct replica *replica);
 /* The last slot of which the state may hold a part: a slot can span several turns (Q1). */
 cs_slot replica_newest_slot(const struct replica *replica);
 /* The present log time, for the TTL that is left. A follower estimates it from its last slot. */

@@ -193,7 +193,8 @@ struct backlog {
     // The first of the slots.
     bool is_begun;
     bool spans_turns;
-    uint64_t work_before; // kv_work() before the present command
+    uint32_t command_index; // of the present command, from 0
+    uint64_t work_before;   // kv_work() before the present command
     struct slot_run run;
     struct cs_digest digest_before;
     uint64_t revision_before; // likewise
@@ -317,6 +318,7 @@ struct saving {
     uint64_t fetching_until_ms[PAXOS_MEMBERS_MAX]; // the member reads the log from disk
     uint64_t backup_from_ms;                       // backups read the last snapshot
     uint64_t backup_until_ms;
+    uint64_t durable_ms; // when the snapshot in progress became durable
     struct catch_up catch_up;
     // The last snapshot, which a restart loads.
     struct wal_base base; // slot 0: none

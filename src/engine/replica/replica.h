@@ -67,6 +67,9 @@ struct replica_callbacks {
     void (*limit_log)(void *context, const struct wal_limit *limit);
     // Compacts the log up to this snapshot. Completed by replica_on_compacted().
     void (*set_base)(void *context, const struct wal_base *base);
+    // The first slot that has an unwritten line in the audit log, or 0. Compaction waits for it
+    // (U30). Optional.
+    cs_slot (*first_unaudited)(void *context);
     void (*trace)(void *context, const struct paxos_trace *trace);
 };
 

@@ -24,8 +24,9 @@ enum {
     RETRY_SOON_MS = 1000,         // ... if a peer or the log is blocked without it
     HOLD_MS = 30 * 1000,          // after a range was read
     BACKUPS_MS_MAX = 3600 * 1000, // for backups that read the same snapshot
-    LOG_PER_STATE = 2,            // snapshots then write at most half as much as the log
-    HELD_LOGS = 5,                // the log may grow so many times for a lagging peer
+    AUDIT_GRACE_MS = 2000, // for the audit log, although a newer snapshot is wanted
+    LOG_PER_STATE = 2,     // snapshots then write at most half as much as the log
+    HELD_LOGS = 5,         // the log may grow so many times for a lagging peer
     ABSENT_LOG_BYTES = 1024 * 1024 * 1024, // kept for a member that restarts ...
     ABSENT_LOG_SHARE = 4, // ... and at most this part of the log's disk space
     MEMBER_SHARES = 8,    // member k waits k/8 longer than member 0
@@ -431,6 +432,24 @@ static bool is_awaited(const struct replica *replica)
     return false;
 }
 
+/*
+ * True if the audit log has yet to write lines that only the log could produce again after a crash
+ * (U30). Its reader may be stuck, so it must not fill the disk, nor block a backup or a peer.
+ */
+static bool awaits_audit(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    const struct replica_callbacks *callbacks = &replica->callbacks;
+    bool is_needed = (saving->is_wanted || saving->is_hurried || saving->is_flawed) &&
+                     replica->now_ms >= saving->durable_ms + AUDIT_GRACE_MS;
+    if (callbacks->first_unaudited == NULL || is_needed || space_ends_holds(replica) ||
+        saving->log_bytes > held_log_bytes(replica)) {
+        return false;
+    }
+    cs_slot first = callbacks->first_unaudited(callbacks->context);
+    return first != 0 && first <= saving->head.slot;
+}
+
 /* A member that had to install a snapshot after its restart would lose its history (S12). */
 static struct wal_keep find_keep(const struct replica *replica)
 {
@@ -469,6 +488,9 @@ static void compact_log(struct replica *replica)
         return; // a backup reads the previous snapshot
     }
     if (is_awaited(replica)) {
+        return;
+    }
+    if (awaits_audit(replica)) {
         return;
     }
     if (replica->view.durable < saving->head.slot ||
@@ -546,6 +568,7 @@ void saves_take_notice(struct replica *replica, const struct snapshot_notice *no
     } else if (notice->kind == NOTICE_FINISHED) {
         saving->head = notice->head;
         saving->stage = SAVE_DURABLE;
+        saving->durable_ms = replica->now_ms;
     } else if (notice->kind == NOTICE_ABORTED) {
         const struct replica_budget *budget = &replica->space.budget;
         bool is_urgent = budget->wants_snapshot && !budget->is_crowded;

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/extremes.h"
 #include "engine/kv/pace.h"
+#include "engine/kv/store/authors.h"
 #include "engine/service/reports/health.h"
 #include "engine/service/state.h"
 
@@ -21,6 +22,7 @@ static void key_changed(void *context, const struct kv_change *change)
     }
     if (change->reason >= REASON_EXPIRED) {
         expiry_log_add(&service->expiries, change);
+        audit_removal(&service->audit, change);
     }
     if (service->watches.count > 0) {
         watches_note_change(&service->watches, change);
@@ -45,18 +47,29 @@ static void log_deletion(struct service *service,
         return;
     }
     const struct waiter *waiter = waiters_find(&responder->waiters, request_id);
-    struct identity identity = {.user = command->user, .generation = command->generation};
+    struct cs_view user = kv_author_of(replica_state(responder->replica), command);
     struct caller caller = {0};
     if (waiter != NULL) {
-        identity = waiter->identity;
-        const struct usage_row *row = usage_row_of(&responder->usage, &identity);
-        caller = (struct caller){.kind = row->name_bytes > 0 ? CREDENTIAL_NAME
-                                                             : CREDENTIAL_NONE,
-                                 .credential = view_of(row->name, row->name_bytes),
+        const struct usage_row *row = usage_row_of(&responder->usage, &waiter->identity);
+        const struct user *known = callers_user_of(responder->callers, &waiter->identity);
+        user = known != NULL ? known->name : user; // root has no mark below LEVEL_AUTHORS
+        caller = (struct caller){.credential = view_of(row->name, row->name_bytes),
                                  .address = view_of(row->address, row->address_bytes)};
     }
-    audit_deletion(&service->audit, callers_user_of(responder->callers, &identity),
-                   &caller, response);
+    audit_deletion(&service->audit, user, &caller, response);
+}
+
+/* `waiter` is NULL if another node has received the write, or if it has timed out. */
+static void log_command(struct service *service,
+                        const struct command *command,
+                        const struct response *response,
+                        struct waiter *waiter)
+{
+    struct audit_entry *begun = waiter != NULL ? waiter->audit_entry : NULL;
+    if (audit_command(&service->audit, command, response, begun) && begun != NULL) {
+        free(begun);
+        waiter->audit_entry = NULL;
+    }
 }
 
 static void command_applied(void *context,
@@ -65,6 +78,11 @@ static void command_applied(void *context,
                             uint64_t request_id)
 {
     struct service *service = context;
+    bool is_of_keys = command->op.number == OP_PUT || command->op.number == OP_TXN;
+    if (service->settings.audits_writes || !is_of_keys) { // others pay for no call
+        log_command(service, command, response,
+                    waiters_find(&service->responder.waiters, request_id));
+    }
     if (command->once.bytes > 0) {
         long_polls_note_applied(&service->polls, command);
     }
@@ -186,6 +204,9 @@ static void connect_access(struct service *service)
                                       .own_context = &service->passwords};
     service->passwords.logins = &service->logins;
     service->passwords.postponed = &service->postponed;
+    service->audit.replica = replica;
+    service->audit.settings = &service->settings;
+    service->audit.storage = &service->storage;
     service->audit.callbacks = &responder->callbacks;
     service->authorizer.replica = replica;
     service->authorizer.settings = &service->settings;
@@ -464,6 +485,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     brakes_flush(&service->brakes);
     usage_flush(&service->responder.usage, now_ms);
     audit_flush(&service->audit, now_ms);
+    audit_wait_flush(&service->responder.audited, &service->responder.callbacks, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);
     etcd_admission_flush(&service->etcd_admission);
@@ -506,8 +528,10 @@ uint64_t service_next_tick_ms(const struct service *service)
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, is_busy(service));
-    if (service->reads.ready.has_waiters || service->writes.pacer.lanes.has_waiters) {
-        next_ms = smaller(next_ms, now_ms + 1); // a front does not report its progress
+    if (service->reads.ready.has_waiters || service->writes.pacer.lanes.has_waiters ||
+        service->responder.audited.first != NULL) {
+        next_ms = smaller(next_ms,
+                          now_ms + 1); // neither a front nor the log reports its progress
     }
     next_ms = smaller(next_ms, watches_next_ms(&service->watches));
     next_ms = smaller(next_ms, admission_next_ms(&service->admission));
@@ -573,6 +597,7 @@ bool service_is_drained(const struct service *service)
     uint32_t own_mask = 1u << replica_settings_of(replica)->core.member_index;
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
+           service->responder.audited.first == NULL &&
            postponed_next(&service->postponed, NULL) == NULL &&
            service->undo.count == 0 && (!replica_is_candidate(replica) || is_alone);
 }

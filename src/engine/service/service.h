@@ -50,10 +50,9 @@ struct service_callbacks {
     // connection's key. Called from service_flush(), after the requests of those callers have
     // ended, apart from writes in flight. May be NULL.
     void (*revoked)(void *context);
-    // A line of the audit log, which begins with event=. May be NULL.
-    void (*audit)(void *context, enum log_share share, const char *line);
-    // See log_is_behind(). May be NULL.
-    bool (*is_log_behind)(void);
+    // See log_audit() and log_audit_backlog(). May be NULL.
+    void (*audit)(void *context, const struct audit_line *line);
+    struct audit_backlog (*audit_backlog)(void *context);
     // Fills in the figures (node_stats.h). May be NULL.
     void (*describe)(void *context, struct security_stats *out);
     // Appends the report, or the text of a refusal. NULL: the node takes no orders.
@@ -91,6 +90,7 @@ struct service_settings {
     const struct progress *progress; // NULL: the size of the log is unknown
     uint32_t security;               // enum service_security
     bool audits_writes;
+    cs_slot audited_slot;   // earlier runs have written the audit lines up to this one
     bool records_times;     // for reads at a time; needs wall_us
     uint32_t password_cost; // bcrypt's, for new passwords; 0: the default
     uint32_t password_jobs; // at once, up to LIMIT_THREADS; 0 counts as 1

@@ -37,10 +37,11 @@ struct datadir_name datadir_kept_name(enum datadir_kept kind, uint32_t number)
 /* A replacement moves or deletes only these, so an operator's other files stay in place. */
 bool datadir_is_node_file(const char *name)
 {
-    static const char *const NAMES[] = {
-        SUPERBLOCK_NAME,   SUPERBLOCK_PREPARE_NAME, HALTED_NAME,
-        MEMBERS_FILE_NAME, LAST_SERVED_NAME,        NOTE_ORDERED,
-        SOURCE_NOTE_NAME,  NOTE_REPLACED,           TIMES_NAME};
+    static const char *const NAMES[] = {SUPERBLOCK_NAME,  SUPERBLOCK_PREPARE_NAME,
+                                        HALTED_NAME,      MEMBERS_FILE_NAME,
+                                        LAST_SERVED_NAME, NOTE_ORDERED,
+                                        SOURCE_NOTE_NAME, NOTE_REPLACED,
+                                        TIMES_NAME,       AUDIT_NAME};
     enum segment_kind segment = SEGMENT_LOG;
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;

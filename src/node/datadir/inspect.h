@@ -9,7 +9,8 @@
 #include "engine/wal/superblock.h"
 #include "engine/wal/wal.h"
 
-#define TIMES_NAME "times" // node/start/times_file.h
+#define AUDIT_NAME "audited" // node/start/audit_file.h
+#define TIMES_NAME "times"   // node/start/times_file.h
 
 enum datadir_part {
     PART_STAGE,

@@ -129,10 +129,21 @@ static void revoked(void *context)
     routers_note_revocation(context);
 }
 
-static void audit(void *context, enum log_share share, const char *line)
+static void audit(void *context, const struct audit_line *line)
 {
     (void)context;
-    log_audit(share, line);
+    log_audit(line);
+}
+
+static struct audit_backlog audit_backlog(void *context)
+{
+    (void)context;
+    return log_audit_backlog();
+}
+
+static cs_slot first_unaudited(void *context)
+{
+    return audit_backlog(context).first_slot;
 }
 
 static void store_address_book(void *context, const struct address_book *address_book)
@@ -190,6 +201,7 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
         .limit_log = limit_log,
         .set_base = set_base,
         .store_address_book = store_address_book,
+        .first_unaudited = first_unaudited,
         .trace = trace,
         .begun = is_traced ? step_begun : NULL,
         .stepped = is_traced ? stepped : NULL,
@@ -200,6 +212,7 @@ static void describe(void *engine, struct security_stats *out)
 {
     security_describe(engine, out);
     start_warnings_describe(engine, out);
+    audit_file_describe(engine, out);
     const struct engine *own = engine;
     realm_explain(&own->realm, clock_now_ms(), &out->warnings[NODE_STATS_WARNING_REALM]);
     out->warnings[NODE_STATS_WARNING_BOOTSTRAP] =
@@ -238,7 +251,7 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .has_hung_up = has_hung_up,
                                       .revoked = revoked,
                                       .audit = audit,
-                                      .is_log_behind = log_is_behind,
+                                      .audit_backlog = audit_backlog,
                                       .describe = describe,
                                       .bootstrap = bootstrap,
                                       .start_password = start_password,

@@ -154,6 +154,7 @@ int engine_close(struct engine **engine_slot)
         origin_is_one(replica_received(engine->replica)->origin)) {
         status = takeover_import_adopt(engine) ? WAL_OK : WAL_FAILED;
     } else if (status == WAL_OK && wants_restart(engine)) {
+        audit_file_note_gap(engine);
         status = boot_adopt_base(engine);
     } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN &&
                paxos_halt_is_stale(replica_halt(engine->replica))) {
@@ -170,6 +171,7 @@ int engine_close(struct engine **engine_slot)
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
     times_file_save(engine);
+    audit_file_save(engine);
     service_destroy(&engine->service);
     passwords_destroy(&engine->passwords);
     step_trace_close(&engine->step_trace);
@@ -407,6 +409,7 @@ static void turn(struct engine *engine)
     warning_log_update(&engine->warning_log, engine->service, now_ms);
     members_writer_tick(&engine->members_writer, now_ms);
     times_file_tick(engine, now_ms);
+    audit_file_tick(engine, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
     etcd_join_watch(engine, now_ms);
     starting_watch(engine, now_ms);
@@ -559,7 +562,7 @@ int engine_run(struct engine *engine)
         } else if ((is_stopping || wants_restart(engine)) &&
                    advance_stop(engine, &stop)) {
             routers_leave(engine);
-            if (engine->urls.etcd[0] != '\0' && !wants_restart(engine)) {
+            if (!wants_restart(engine)) {
                 replica_note_decided(engine->replica);
             }
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;

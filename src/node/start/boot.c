@@ -449,6 +449,7 @@ static void create_service(struct engine *engine, const char *version)
         .progress = engine->progress,
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
+        .audited_slot = audit_file_load(engine),
         .records_times = true,
         .password_cost = engine->settings->as_etcd.bcrypt_cost,
         .password_jobs = engine->settings->thread_count,

@@ -26,6 +26,7 @@
 #include "node/run/security.h"
 #include "node/run/step_trace.h"
 #include "node/run/warning_log.h"
+#include "node/start/audit_file.h"
 #include "node/start/etcd_join.h"
 #include "node/start/membership.h"
 #include "node/start/start_warnings.h"
@@ -63,6 +64,7 @@ struct engine {
     struct starting *starting; // owned by the server
     struct members_writer members_writer;
     struct times_file times_file;
+    struct audit_file audit_file;
     struct files files;
     bool has_files;
     struct wal_settings wal_settings;

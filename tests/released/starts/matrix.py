@@ -106,7 +106,7 @@ def record(program, state, command):
         outcome = read(bench, options_of(state)) if command == 'read' else act(bench, state, command)
         found = {re.sub(r'^(n0|member/consens)/', '', name) for name in names(bench.directory)}
         if re.search('serves|waits', outcome):
-            found = {re.sub(r'\d{10}', 'N', name) for name in found if not re.search('(^|/)(prepare-|history-|shown|times)', name)}
+            found = {re.sub(r'\d{10}', 'N', name) for name in found if not re.search('(^|/)(prepare-|history-|shown|times|audited)', name)}
         if not re.search('serves|read', outcome):
             outcome += f', {read(bench, options_of(state))}'
         return outcome, found

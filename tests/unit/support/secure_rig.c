@@ -47,13 +47,19 @@ static struct token_digests digests_of(const char *name)
 
 /* ---- the nodes ---- */
 
-static void note_line(void *context, enum log_share share, const char *line)
+static void note_line(void *context, const struct audit_line *line)
 {
-    (void)context;
-    secure.share = share;
+    const struct nodes_node *node = context;
+    struct cs_buffer *log = &secure.audit_of[node->seat];
+    secure.share = line->share;
+    secure.backlog.shares[LOG_SHARE_ADMINISTRATION].queued_count +=
+        line->share == LOG_SHARE_ADMINISTRATION;
     secure.audit.bytes--;
-    buffer_append(&secure.audit, line, strlen(line));
+    buffer_append(&secure.audit, line->text, strlen(line->text));
     buffer_append(&secure.audit, "\n", 2);
+    buffer_append(log, line->text, strlen(line->text));
+    buffer_append(log, "\n", 2);
+    log->bytes--;
 }
 
 static void note_revoked(void *context)
@@ -120,6 +126,10 @@ int secure_setup(void **state)
     nodes_run(secure.nodes, 200);
     secure.audit.data[0] = '\0';
     secure.audit.bytes = 1;
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        secure.audit_of[seat].data[0] = '\0';
+        secure.audit_of[seat].bytes = 0;
+    }
     secure.revoked_calls = 0;
     return 0;
 }
@@ -129,6 +139,9 @@ int secure_teardown(void **state)
     (void)state;
     nodes_free(&secure.nodes);
     buffer_fini(&secure.audit);
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        buffer_fini(&secure.audit_of[seat]);
+    }
     return 0;
 }
 

@@ -14,7 +14,9 @@ struct secure_rig {
     uint32_t leader;
     uint32_t follower;
     struct cs_buffer audit; // the lines of all nodes, with a terminating NUL
-    enum log_share share;   // of the last line
+    struct cs_buffer audit_of[NODES_MAX]; // those of one, with a NUL after its bytes
+    struct audit_backlog backlog;         // counts the lines of administration
+    enum log_share share;                 // of the last line
     uint32_t revoked_calls;
     uint32_t change_count; // the changes that watchers have got
 };

@@ -1,254 +1,132 @@
 /*
- * audit.c - logs who changed, deleted or was refused what, without values or credentials. Lines
- * about refusals and deletions are limited in each period, so that clients cannot flood the log.
+ * audit.c - decides which acts get a line, and passes the lines on. Lines about refusals and
+ * deletions are limited in each period, so that clients cannot flood the log.
  */
 #include "engine/service/access/audit.h"
 
 #include "base/alloc.h"
 #include "base/digest.h"
-#include "base/escape.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "engine/kv/auth/accounts.h"
+#include "engine/kv/store/authors.h"
 #include "engine/service/access/callers.h"
 #include "protocol/wire/auth_change.h"
-#include "protocol/wire/client_response.h"
+#include "protocol/wire/branches.h"
 
 #include <stdio.h>
-
-// A line this long gets no further key. One more, escaped, must fit into a line of the log.
-enum { LINE_FULL_BYTES = 2048 };
-static_assert(LINE_FULL_BYTES + 4 * AUDIT_KEY_BYTES + 512 < LOG_LINE_BYTES, "fits");
 
 void audit_fini(struct audit *audit)
 {
     buffer_fini(&audit->line);
+    buffer_fini(&audit->entry);
+    buffer_fini(&audit->tail);
 }
 
-void audit_add_number(struct cs_buffer *out, const char *name, uint64_t number)
-{
-    char text[64];
-    (void)snprintf(text, sizeof text, " %s=%llu", name, (unsigned long long)number);
-    text_append(out, text);
-}
+/* ---- passing lines on ---- */
 
-void audit_quote(struct cs_buffer *out, struct cs_view key)
-{
-    bool is_cut = key.bytes > (size_t)AUDIT_KEY_BYTES;
-    size_t end = is_cut ? (size_t)AUDIT_KEY_BYTES : key.bytes;
-    text_append(out, "\"");
-    for (size_t at = 0; at < end;) {
-        const uint8_t *quote = memchr(key.data + at, '"', end - at);
-        size_t bytes = quote != NULL ? (size_t)(quote - key.data) - at : end - at;
-        escape_append(out, view_of(key.data + at, bytes));
-        text_append(out, quote != NULL ? "\\x22" : "");
-        at += bytes + 1;
-    }
-    text_append(out, is_cut ? "\"..." : "\"");
-}
-
-/* A token that was pasted in place of a user's name is too long for a name. */
-static bool has_key(const struct audit_subject *subject)
-{
-    uint32_t number = subject->request->command.op.number;
-    if (op_changes_users(number)) {
-        return subject->key.bytes > 0 && subject->key.bytes <= LIMIT_USER_NAME_BYTES;
-    }
-    return subject->key.bytes > 0 ||
-           (op_takes(number, TAKES_PREFIX) && number != OP_AUTH_READ);
-}
-
-static void add_arguments(struct cs_buffer *out, const struct operation *operation)
-{
-    if (operation->end.bytes > 0) {
-        text_append(out, " end=");
-        audit_quote(out, operation->end);
-    }
-    if (operation->lease != 0) {
-        audit_add_number(out, "lease", operation->lease);
-    }
-}
-
-static void add_text(struct cs_buffer *out, const char *name, struct cs_view text)
-{
-    if (text.bytes > 0) {
-        text_append(out, name);
-        audit_quote(out, text);
-    }
-}
-
-/* Everything but the password or its hash. */
-static void add_auth_change(struct cs_buffer *out, struct cs_view value)
-{
-    static const char *const TYPES[PERMISSION_TYPES] = {"read", "write", "readwrite"};
-    struct auth_change change;
-    (void)auth_change_unpack(value, &change);
-    text_append(out, auth_action_word(change.action));
-    add_text(out,
-             " name=", change.action < AUTH_ROLE_ADD ? change.user : view_of(NULL, 0));
-    add_text(out, " role=", change.role);
-    if (change.action >= AUTH_ROLE_GRANT) {
-        add_text(out, " key=", change.permission.key);
-        add_text(out, " end=", change.permission.end);
-    }
-    if (change.action == AUTH_ROLE_GRANT && change.permission.type < PERMISSION_TYPES) {
-        text_append(out, " right=");
-        text_append(out, TYPES[change.permission.type]);
-    }
-}
-
-static void begin_line(struct cs_buffer *out,
-                       const char *event,
-                       const struct user *user,
-                       const struct caller *caller)
-{
-    const struct caller_key key = callers_identify(user, caller);
-    out->bytes = 0;
-    text_append(out, event);
-    text_append(out, " user=");
-    escape_append(out, user != NULL ? key.name : view_of_text("-"));
-    if (user == NULL && key.name.bytes > 0) {
-        text_append(out, " certificate=");
-        audit_quote(out, key.name);
-    }
-    text_append(out, " address=");
-    escape_append(out, key.address.bytes > 0 ? key.address : view_of_text("-"));
-}
-
-static void
-describe(struct cs_buffer *out, const char *event, const struct audit_subject *subject)
-{
-    begin_line(out, event, subject->user, &subject->request->caller);
-    text_append(out, " operation=");
-    if (subject->request->command.op.number == OP_AUTH_CHANGE) {
-        add_auth_change(out, subject->request->command.op.value);
-        return;
-    }
-    text_append(out, op_row_of(subject->request->command.op.number)->word);
-    if (subject->branches == NULL && has_key(subject)) {
-        text_append(out, " key=");
-        audit_quote(out, subject->key);
-    }
-    add_arguments(out, &subject->request->command.op);
-}
-
-/* Takes the step's result off `results`, and returns the number of keys that the step deleted. */
-static uint64_t take_count(const struct operation *step, struct cs_view *results)
-{
-    struct key_result result;
-    uint64_t count = 0;
-    if (!key_result_take(results, &result)) {
-        return 1; // a plain command has one step, and packs no result
-    }
-    return step->number == OP_CLEAR && text_parse_u64(result.value, &count)
-               ? count
-               : result.status == CS_DELETED;
-}
-
-/*
- * True if the next step might overflow a line of the log. A range also needs room for its end, of
- * which each byte may take four when escaped.
- */
-static bool is_line_full(size_t bytes, const struct operation *next)
-{
-    return bytes + (next->end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0) >= LINE_FULL_BYTES;
-}
-
-/* Appends one operation, such as put="a". The revocation of a lease has no key. */
-static void add_step(struct cs_buffer *out, const struct operation *step)
-{
-    if (step->number != OP_LEASE_REVOKE) {
-        text_append(out, " ");
-        text_append(out, op_row_of(step->number)->word);
-        text_append(out, "=");
-        audit_quote(out, step->key);
-    }
-    add_arguments(out, step);
-}
-
-/*
- * Appends the writes of a transaction to the line in `out`. Further lines repeat its head, so that
- * each names the caller. `results` is empty if the transaction has not run.
- */
-static void add_steps(struct cs_buffer *out,
-                      const struct operation *steps,
-                      uint32_t count,
-                      struct cs_view results)
-{
-    size_t head_bytes = out->bytes;
-    size_t line_start = 0;
-    uint32_t line_count = 1;
-    const bool has_run = results.bytes > 0;
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t deleted_count = take_count(&steps[i], &results);
-        if (!op_is_write(steps[i].number)) {
-            continue;
-        }
-        if (is_line_full(out->bytes - line_start, &steps[i])) {
-            text_append(out, "\n");
-            line_start = out->bytes;
-            uint8_t *head = buffer_extend(out, head_bytes);
-            memcpy(head, out->data, head_bytes);
-            audit_add_number(out, "line", ++line_count);
-        }
-        add_step(out, &steps[i]);
-        if (has_run && (steps[i].number == OP_DELETE || steps[i].number == OP_CLEAR)) {
-            audit_add_number(out, "count", deleted_count);
-        }
-    }
-}
-
-/* Appends the result. A revision is named only if this write created it. */
-static void add_outcome(struct cs_buffer *out, const struct response *response)
-{
-    const struct write_effect *effect = response->effect;
-    text_append(out, " result=");
-    text_append(out, status_word(response->result.status));
-    if (response->branch.bytes > 0) {
-        uint8_t first = response->branch.data[0];
-        text_append(out, " branch=");
-        escape_append(out, first == DECISION_HOLDS   ? txn_branch_name(1)
-                           : first == DECISION_FAILS ? txn_branch_name(2)
-                                                     : response->branch);
-    }
-    text_append(out, response->is_replay ? " replay=1" : "");
-    if (effect != NULL && effect->deleted_count > 0) {
-        audit_add_number(out, "deleted", effect->deleted_count);
-    }
-    if (effect != NULL && effect->prior_revision != response->revision) {
-        audit_add_number(out, "revision", response->revision);
-    }
-}
-
-/* Logs a line that another module has built, and frees it. */
 void audit_log_event(const struct service_callbacks *callbacks, struct cs_buffer *line)
 {
     buffer_append(line, "", 1);
     if (callbacks->audit != NULL) {
-        callbacks->audit(callbacks->context, LOG_SHARE_EVENTS, (const char *)line->data);
+        callbacks->audit(
+            callbacks->context,
+            &(struct audit_line){LOG_SHARE_EVENTS, .text = (char *)line->data});
     }
     buffer_fini(line);
 }
 
-static void emit(struct audit *audit, enum log_share share)
+static cs_slot next_slot(const struct audit *audit)
+{
+    return replica_applied(audit->replica) + 1;
+}
+
+static void emit(struct audit *audit, struct audit_line line)
 {
     buffer_append(&audit->line, "", 1);
+    line.text = (const char *)audit->line.data;
     if (audit->callbacks->audit != NULL) {
-        audit->callbacks->audit(audit->callbacks->context, share,
-                                (const char *)audit->line.data);
+        audit->callbacks->audit(audit->callbacks->context, &line);
     }
 }
 
-static enum log_share share_of(const struct request *request)
+static void emit_event(struct audit *audit)
 {
-    enum op_right right = op_row_of(request->command.op.number)->right;
-    return right == NEEDS_ADMIN || right == NEEDS_TOKENS ? LOG_SHARE_ADMINISTRATION
-                                                         : LOG_SHARE_WRITES;
+    emit(audit, (struct audit_line){.share = LOG_SHARE_EVENTS});
 }
 
-bool audit_is_behind(const struct audit *audit, const struct request *request)
+/* Logs each line of an entry, followed by audit->tail. */
+static void emit_entry(struct audit *audit, struct cs_view lines, struct audit_line form)
 {
-    return share_of(request) == LOG_SHARE_WRITES &&
-           audit->callbacks->is_log_behind != NULL && audit->callbacks->is_log_behind();
+    form.slot = next_slot(audit);
+    for (struct cs_view line; text_take_part(&lines, '\n', &line);) {
+        audit->line.bytes = 0;
+        buffer_append(&audit->line, line.data, line.bytes);
+        buffer_append(&audit->line, audit->tail.data, audit->tail.bytes);
+        emit(audit, form);
+    }
+}
+
+/* ---- requests that this node has received ---- */
+
+static bool is_administration(uint32_t operation)
+{
+    enum op_right right = op_row_of(operation)->right;
+    return right == NEEDS_ADMIN || right == NEEDS_TOKENS;
+}
+
+static enum log_share share_of(uint32_t operation)
+{
+    return is_administration(operation) ? LOG_SHARE_ADMINISTRATION : LOG_SHARE_WRITES;
+}
+
+bool audit_covers(const struct audit *audit, uint32_t operation)
+{
+    const struct service_settings *settings = audit->settings;
+    enum op_right right = op_row_of(operation)->right;
+    if (!is_administration(operation)) {
+        return settings->audits_writes &&
+               (right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
+                op_changes_etcd(operation));
+    }
+    if (operation == OP_CALLERS) {
+        return false; // `consens top` asks every 2 s
+    }
+    return settings->security != SERVICE_OPEN || settings->audits_writes ||
+           operation == OP_AUTH_CHANGE || operation == OP_ERASE ||
+           kv_auth_is_enabled(replica_state(audit->replica));
+}
+
+/* An administrator is never refused, as it may have to revoke the user that floods the log. */
+bool audit_is_behind(const struct audit *audit, const struct audit_subject *subject)
+{
+    enum log_share share = share_of(subject->request->command.op.number);
+    bool is_admin = subject->user == NULL || subject->user->is_admin;
+    if (audit->callbacks->audit_backlog == NULL ||
+        (share == LOG_SHARE_ADMINISTRATION && is_admin)) {
+        return false;
+    }
+    const struct audit_backlog backlog =
+        audit->callbacks->audit_backlog(audit->callbacks->context);
+    return backlog.shares[share].bytes >= LOG_BEHIND_BYTES && !backlog.is_stalled;
+}
+
+static void
+begin_line(struct cs_buffer *out, const char *event, const struct audit_subject *subject)
+{
+    const struct caller_key key =
+        callers_identify(subject->user, &subject->request->caller);
+    out->bytes = 0;
+    text_append(out, event);
+    audit_add_caller(out, subject->user != NULL ? key.name : view_of(NULL, 0), key.name,
+                     key.address);
+}
+
+static void add_request(struct cs_buffer *out, const struct audit_subject *subject)
+{
+    struct operation operation = subject->request->command.op;
+    operation.key = subject->branches == NULL ? subject->key : view_of(NULL, 0);
+    audit_add_operation(out, &operation);
 }
 
 /* False if the same line, with user, address and slot, was logged in this AUDIT_READER_MS. */
@@ -270,12 +148,12 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
 {
     const struct request *request = subject->request;
     struct cs_buffer *text = &audit->line;
-    describe(text, "event=audit", subject);
-    size_t head_bytes = 0;
+    begin_line(text, "event=audit", subject);
+    size_t caller_bytes = text->bytes;
+    add_request(text, subject);
     if (subject->branches != NULL) {
-        head_bytes = text->bytes;
-        add_steps(text, subject->branches->operations,
-                  subject->branches->total.operation_count, view_of(NULL, 0));
+        audit_add_steps(text, subject->branches->operations,
+                        subject->branches->total.operation_count, view_of(NULL, 0));
     }
     if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
         audit_add_number(text, "slot", request->snapshot_slot);
@@ -283,41 +161,180 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
             return NULL;
         }
     }
-    text_append(text, "\n");
     struct audit_entry *begun = alloc_bytes(sizeof *begun + text->bytes);
-    begun->share = share_of(request);
-    begun->head_bytes = head_bytes;
+    begun->operation = request->command.op.number;
+    begun->caller_bytes = caller_bytes;
     begun->bytes = text->bytes;
     memcpy(begun->lines, text->data, text->bytes);
     return begun;
 }
 
-void audit_finish(struct audit *audit,
+bool audit_finish(struct audit *audit,
                   const struct audit_entry *begun,
                   const struct response *response)
 {
+    enum log_share share = share_of(begun->operation);
+    audit->tail.bytes = 0;
+    audit_add_outcome(&audit->tail, response);
+    emit_entry(audit, view_of(begun->lines, begun->bytes),
+               (struct audit_line){share, .is_admitted = share == LOG_SHARE_WRITES});
+    return !op_is_write(begun->operation) && response->result.status == CS_OK;
+}
+
+/* ---- commands that this node applies ---- */
+
+/* False if an earlier run has written the lines of the slot that is being applied. */
+static bool is_unwritten(const struct audit *audit)
+{
+    return next_slot(audit) > audit->settings->audited_slot;
+}
+
+/* Until it has caught up, the node may apply slots for the second time. */
+static void add_replay_mark(struct audit *audit)
+{
+    if (replica_lag_ms(audit->replica) == RESPONSE_LAG_UNKNOWN) {
+        text_append(&audit->tail, " replayed=1");
+    }
+}
+
+/* A user that the state no longer has after its command has removed or replaced itself. */
+static struct cs_view find_author(const struct kv *kv, const struct command *command)
+{
+    const struct cs_view name = kv_author_of(kv, command);
+    struct auth_change change;
+    if (name.bytes > 0 || command->user == 0) {
+        return name;
+    }
+    return command->op.number == OP_AUTH_CHANGE &&
+                   auth_change_unpack(command->op.value, &change)
+               ? change.user
+               : command->op.key;
+}
+
+/*
+ * The operation that the line names. The log has most single writes as transactions, and only the
+ * node that received one knows whether the client sent it so. NULL: the command only reads.
+ */
+static const struct operation *find_operation(struct audit *audit,
+                                              const struct command *command,
+                                              const struct audit_entry *begun)
+{
+    struct branches branches;
+    const char *reason = NULL;
+    if (command->op.number != OP_TXN) {
+        return &command->op;
+    }
+    if (!branches_unpack(command->branches, audit->storage, &branches, &reason) ||
+        txn_only_reads(&branches)) {
+        return NULL;
+    }
+    bool is_single = begun != NULL ? begun->operation != OP_TXN
+                                   : branches.count == 1 && branches.guards == NULL &&
+                                         branches.total.operation_count == 1;
+    return is_single ? branches.operations : &command->op;
+}
+
+/* Leaves the lines in audit->entry, and what each ends with in audit->tail. */
+static void describe_txn(struct audit *audit, const struct response *response)
+{
+    struct response outcome = *response;
+    outcome.result.status = CS_OK; // not that of its only operation
+    if (response->trace.branch != 0) {
+        outcome.branch = txn_branch_name(response->trace.branch);
+    }
+    audit_add_steps(&audit->entry, response->effect->operations,
+                    response->effect->operation_count, response->results);
+    audit_add_outcome(&audit->tail, &outcome);
+}
+
+static void describe_single(struct audit *audit,
+                            const struct operation *operation,
+                            const struct response *response)
+{
+    audit_add_outcome(&audit->entry, response);
+    audit_add_effect(&audit->entry, replica_state(audit->replica), operation,
+                     &response->result);
+}
+
+/* A transaction has also run if its only operation has found no key. */
+static bool has_run(const struct operation *operation, enum cs_status status)
+{
+    return status_applied(status) == CS_APPLIED_YES ||
+           (status == CS_NOT_FOUND && operation->number == OP_TXN);
+}
+
+bool audit_command(struct audit *audit,
+                   const struct command *command,
+                   const struct response *response,
+                   const struct audit_entry *begun)
+{
+    // Each node announces its addresses by itself.
+    bool is_wanted =
+        begun != NULL || (is_unwritten(audit) && command->op.number != OP_ANNOUNCE &&
+                          audit_covers(audit, command->op.number));
+    if (!is_wanted || response->effect == NULL) {
+        return false;
+    }
+    const struct operation *operation = find_operation(audit, command, begun);
+    if (operation == NULL || !has_run(operation, response->result.status)) {
+        return false;
+    }
+    audit->entry.bytes = audit->tail.bytes = 0;
+    if (begun != NULL) {
+        buffer_append(&audit->entry, begun->lines, begun->caller_bytes);
+    } else {
+        text_append(&audit->entry, "event=audit");
+        audit_add_caller(&audit->entry,
+                         find_author(replica_state(audit->replica), command),
+                         view_of(NULL, 0), view_of(NULL, 0));
+    }
+    audit_add_operation(&audit->entry, operation);
+    if (operation->number == OP_TXN) {
+        describe_txn(audit, response);
+    } else {
+        describe_single(audit, operation, response);
+    }
+    char place[64];
+    (void)snprintf(place, sizeof place, " entry=%llu.%u",
+                   (unsigned long long)next_slot(audit),
+                   replica_command_index(audit->replica));
+    text_append(&audit->tail, place);
     if (begun == NULL) {
+        add_replay_mark(audit);
+    }
+    enum log_share share = share_of(operation->number);
+    emit_entry(audit, view_of_buffer(&audit->entry),
+               (struct audit_line){share, .is_admitted = begun != NULL &&
+                                                         share == LOG_SHARE_WRITES});
+    return true;
+}
+
+void audit_removal(struct audit *audit, const struct kv_change *change)
+{
+    if (!audit->settings->audits_writes || !is_unwritten(audit)) {
         return;
     }
-    const struct write_effect *effect = response->effect;
-    struct cs_view lines = view_of(begun->lines, begun->bytes);
-    struct cs_buffer ran = {0};
-    if (begun->head_bytes > 0 && effect != NULL && response->result.status == CS_OK) {
-        buffer_append(&ran, begun->lines, begun->head_bytes);
-        add_steps(&ran, effect->operations, effect->operation_count, response->results);
-        text_append(&ran, "\n");
-        lines = view_of_buffer(&ran);
+    audit->removal_count =
+        change->revision == audit->removal_revision ? audit->removal_count + 1 : 1;
+    audit->removal_revision = change->revision;
+    if (audit->removal_count > AUDIT_REMOVED_KEYS) {
+        return;
     }
-    for (size_t at = 0, bytes = 0; at < lines.bytes; at += bytes + 1) {
-        const uint8_t *end = memchr(lines.data + at, '\n', lines.bytes - at);
-        bytes = (size_t)(end - lines.data) - at;
-        audit->line.bytes = 0;
-        buffer_append(&audit->line, lines.data + at, bytes);
-        add_outcome(&audit->line, response);
-        emit(audit, begun->share);
-    }
-    buffer_fini(&ran);
+    audit->entry.bytes = audit->tail.bytes = 0;
+    text_append(&audit->entry, "event=key_removed key=");
+    audit_quote(&audit->entry, change->item.key);
+    text_append(&audit->entry, change->reason == REASON_EXPIRED
+                                   ? " reason=expired"
+                                   : " reason=owner_deleted");
+    audit_add_number(&audit->entry, "revision", change->revision);
+    text_append(&audit->entry,
+                audit->removal_count == AUDIT_REMOVED_KEYS ? " more=1" : "");
+    add_replay_mark(audit);
+    emit_entry(audit, view_of_buffer(&audit->entry),
+               (struct audit_line){.share = LOG_SHARE_WRITES});
 }
+
+/* ---- deletions and refusals ---- */
 
 /* Logs how many lines the rate limit has suppressed, so that the gap is visible. */
 static void emit_skipped(struct audit *audit, const char *event, uint64_t count)
@@ -326,7 +343,7 @@ static void emit_skipped(struct audit *audit, const char *event, uint64_t count)
         audit->line.bytes = 0;
         text_append(&audit->line, event);
         audit_add_number(&audit->line, "count", count);
-        emit(audit, LOG_SHARE_EVENTS);
+        emit_event(audit);
     }
 }
 
@@ -378,27 +395,18 @@ bool audit_admit_deletion(struct audit *audit,
 
 /* Logs who deleted which keys, with the revision that an operator needs to restore them. */
 void audit_deletion(struct audit *audit,
-                    const struct user *user,
+                    struct cs_view user,
                     const struct caller *caller,
                     const struct response *response)
 {
-    const struct write_effect *effect = response->effect;
     struct cs_buffer *out = &audit->line;
-    struct cs_view results = response->results;
-    begin_line(out, "event=keys_deleted", user, caller);
-    audit_add_number(out, "deleted", effect->deleted_count);
+    out->bytes = 0;
+    text_append(out, "event=keys_deleted");
+    audit_add_caller(out, user, caller->credential, caller->address);
+    audit_add_number(out, "deleted", response->effect->deleted_count);
     audit_add_number(out, "revision", response->revision);
-    for (uint32_t i = 0; i < effect->operation_count; i++) {
-        if (take_count(&effect->operations[i], &results) == 0) {
-            continue;
-        }
-        if (is_line_full(out->bytes, &effect->operations[i])) {
-            text_append(out, " more=1");
-            break;
-        }
-        add_step(out, &effect->operations[i]);
-    }
-    emit(audit, LOG_SHARE_EVENTS);
+    audit_add_deletions(out, response);
+    emit_event(audit);
 }
 
 /* Strangers have a share of their own, so that they cannot hide the refusals of a user. */
@@ -415,7 +423,8 @@ void audit_refusal(struct audit *audit,
         return;
     }
     (*lines)++;
-    describe(&audit->line, "event=refused", subject);
-    add_outcome(&audit->line, &(struct response){.result.status = result});
-    emit(audit, LOG_SHARE_EVENTS);
+    begin_line(&audit->line, "event=refused", subject);
+    add_request(&audit->line, subject);
+    audit_add_outcome(&audit->line, &(struct response){.result.status = result});
+    emit_event(audit);
 }

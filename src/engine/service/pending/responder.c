@@ -12,8 +12,11 @@ enum { LARGE_VALUE_BYTES = 16 * 1024 };
 static void deliver(struct responder *responder,
                     uint64_t client,
                     const struct identity *identity,
+                    const struct audit_entry *audit_entry,
                     struct response *response)
 {
+    bool awaits_line =
+        audit_entry != NULL && audit_finish(responder->audit, audit_entry, response);
     if (identity->is_node) {
         return;
     }
@@ -32,7 +35,11 @@ static void deliver(struct responder *responder,
     response->knows_long_keys = kv_has_had_long_key(replica_state(responder->replica));
     identity_redact(identity, response);
     cluster_stamp(responder->replica, identity, response);
-    responder->callbacks.respond(responder->callbacks.context, client, response);
+    if (!awaits_line ||
+        !audit_wait_hold(&responder->audited, &responder->callbacks, client, response,
+                         replica_now_ms(responder->replica))) {
+        responder->callbacks.respond(responder->callbacks.context, client, response);
+    }
 }
 
 void responder_send(struct responder *responder,
@@ -40,9 +47,8 @@ void responder_send(struct responder *responder,
                     struct response *response)
 {
     response->id = from->ticket;
-    audit_finish(responder->audit, from->audit_entry, response);
+    deliver(responder, from->client, &from->identity, from->audit_entry, response);
     free(from->audit_entry);
-    deliver(responder, from->client, &from->identity, response);
 }
 
 void responder_send_public(struct responder *responder,
@@ -154,11 +160,8 @@ finish(struct responder *responder, struct waiter *waiter, struct response *resp
     // Only the state knows whose a lease is (N2).
     responder->callers->denials[DENIAL_FORBIDDEN] +=
         response->result.status == CS_FORBIDDEN;
-    if (waiter->audit_entry != NULL) {
-        audit_finish(responder->audit, waiter->audit_entry, response);
-    }
     note_cost(responder, waiter, response);
-    deliver(responder, waiter->client, &waiter->identity, response);
+    deliver(responder, waiter->client, &waiter->identity, waiter->audit_entry, response);
     forget(responder, waiter);
 }
 
@@ -406,6 +409,7 @@ void responder_finish_all(struct responder *responder)
                        (waiter->item != NULL && write_item_is_in_flight(waiter->item));
         responder_finish_error(responder, waiter, is_open ? CS_UNKNOWN : CS_STOPPING);
     }
+    audit_wait_flush(&responder->audited, &responder->callbacks, UINT64_MAX);
 }
 
 /* A small value adds little to a front's backlog, so only the get of a large one waits for it. */
