@@ -227,29 +227,12 @@ static void forbid(struct authorizer *authorizer,
     responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, why.text);
 }
 
-static bool is_audited(const struct authorizer *authorizer, const struct request *request)
-{
-    const struct service_settings *settings = authorizer->settings;
-    enum op_right right = op_row_of(request->command.op.number)->right;
-    if (request->command.op.number == OP_CALLERS) {
-        return false; // `consens top` asks every 2 s
-    }
-    if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
-        return settings->security != SERVICE_OPEN || settings->audits_writes ||
-               request->command.op.number == OP_AUTH_CHANGE ||
-               request->command.op.number == OP_ERASE ||
-               kv_auth_is_enabled(replica_state(authorizer->replica));
-    }
-    return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
-                                       op_changes_etcd(request->command.op.number));
-}
-
 static bool begin_audit(struct authorizer *authorizer,
                         struct requester *from,
                         const struct audit_subject *subject)
 {
     uint64_t now_ms = replica_now_ms(authorizer->replica);
-    if (audit_is_behind(authorizer->audit, subject->request)) {
+    if (audit_is_behind(authorizer->audit, subject)) {
         audit_refusal(authorizer->audit, subject, CS_OVERLOADED, now_ms);
         responder_refuse_text(authorizer->responder, from, CS_OVERLOADED,
                               limit_count_refusal(RESOURCE_AUDIT_LOG));
@@ -300,7 +283,7 @@ static bool check_rights(struct authorizer *authorizer,
 {
     const struct command *command = &request->command;
     bool is_limited = user != NULL && !user->is_admin;
-    bool is_logged = is_audited(authorizer, request);
+    bool is_logged = audit_covers(authorizer->audit, request->command.op.number);
     struct branches branches = {0};
     struct audit_subject subject = {user, request, NULL, command->op.key};
     struct missing_right missing = {0};
@@ -355,7 +338,7 @@ static bool check_anonymous(struct authorizer *authorizer,
         return false;
     }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
-    return !is_audited(authorizer, request) ||
+    return !audit_covers(authorizer->audit, request->command.op.number) ||
            check_rights(authorizer, from, request, NULL, attempt);
 }
 

@@ -62,3 +62,13 @@ void node_stats_write_metrics(const struct security_stats *stats,
                            stats->client_ca_expiry_s);
     }
 }
+
+void node_stats_write_audit(const struct security_stats *stats, struct cs_buffer *out)
+{
+    struct metric lost = metric_of(out, "counter", "consens_audit_lines_lost_total",
+                                   "Lines of the audit log that stderr never got.");
+    metric_add(&lost, NULL, stats->audit_lost_count);
+    metric_write_gauge(out, "consens_audit_lines_queued",
+                       "Lines of the audit log that wait for stderr.",
+                       stats->audit_queued_count);
+}

@@ -27,6 +27,7 @@ enum node_stats_warning {
     // it is too small; the service adds this one (history_misses.h)
     NODE_STATS_WARNING_HISTORY,
     NODE_STATS_WARNING_FILES, // clients use nearly all open files
+    NODE_STATS_WARNING_AUDIT, // its lines are lost, or a crash would lose them
     NODE_STATS_WARNINGS,
 };
 
@@ -37,6 +38,8 @@ struct security_stats { // all 0 before the node fills it in
     uint64_t client_ca_expiry_s;   // likewise, of server/tls/client-ca
     uint64_t client_handshakes_refused;
     uint64_t peer_handshakes_refused;
+    uint64_t audit_queued_count; // lines
+    uint64_t audit_lost_count;
     uint64_t peer_sent_bytes[PAXOS_MEMBERS_MAX]; // by member index
     uint64_t peer_dropped_frames[PAXOS_MEMBERS_MAX];
     struct error warnings[NODE_STATS_WARNINGS]; // "": none
@@ -53,5 +56,6 @@ void node_stats_write_status(const struct security_stats *stats,
 void node_stats_write_metrics(const struct security_stats *stats,
                               const struct callers *callers,
                               struct cs_buffer *out);
+void node_stats_write_audit(const struct security_stats *stats, struct cs_buffer *out);
 
 #endif

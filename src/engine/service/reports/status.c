@@ -467,6 +467,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_peers(replica, out);
     write_peers_lag(replica, out);
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
+    node_stats_write_audit(facts->stats, out);
     if (facts->settings->security != SERVICE_OPEN) {
         node_stats_write_metrics(facts->stats, facts->callers, out);
         metric_write_gauge(out, "consens_requests_without_credential_open",

@@ -14,6 +14,7 @@ static const struct {
     {"address", "refused a member's new address"},
     {"advice", "a problem that needs an operator"},
     {"alone", "settings that disagree with the cluster's members"},
+    {"audit", "an audit log that is not read in time"},
     {"bootstrap", "to wait for a cluster"},
     {"certificate", "a problem with a certificate"},
     {"clone", "seen a clone of a member"},

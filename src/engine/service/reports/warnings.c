@@ -378,8 +378,8 @@ uint32_t warnings_collect(const struct replica *replica,
                           struct cs_buffer *out)
 {
     static const char *const NAMES[] = {
-        "peer_secret", "certificate", "secret",  "etcd_files", "alone",     "realm",
-        "clusters",    "bootstrap",   "recover", "history",    "open_files"};
+        "peer_secret", "certificate", "secret",  "etcd_files", "alone",      "realm",
+        "clusters",    "bootstrap",   "recover", "history",    "open_files", "audit"};
     static_assert(sizeof NAMES / sizeof *NAMES == NODE_STATS_WARNINGS,
                   "enum figures_warning");
     struct list list = {.texts = out};
