@@ -187,6 +187,22 @@ static void take_back(struct calls *calls, struct client_call *call, uint64_t no
     schedule_retry(calls, call, now_ms);
 }
 
+void calls_lose_try(struct calls *calls, uint32_t link, uint64_t id, uint64_t now_ms)
+{
+    struct consens_future *future = id != 0 ? tries_find(&calls->tries, id) : nullptr;
+    if (future != nullptr && call_awaits(&future->call, link, id)) {
+        lose_try(calls, future, calls->links.items[link].error, now_ms);
+    }
+}
+
+void calls_take_back(struct calls *calls, uint32_t link, uint64_t id, uint64_t now_ms)
+{
+    struct consens_future *future = id != 0 ? tries_find(&calls->tries, id) : nullptr;
+    if (future != nullptr && call_awaits(&future->call, link, id)) {
+        take_back(calls, &future->call, now_ms);
+    }
+}
+
 static void send_batch(struct calls *calls, struct try_batch *batch, uint64_t now_ms)
 {
     if (batch->count == 0) {
@@ -219,8 +235,10 @@ static enum batch_kind choose_batch(const struct calls *calls,
 {
     bool may_be_large =
         calls->reads_large_values && request_op(future->request) == OP_GET;
-    return future->call.try_count > 1 || may_be_large ? BATCH_NONE
-                                                      : batches_kind_of(future->request);
+    return future->call.try_count > 1 || may_be_large ||
+                   link_has_transport(&calls->links.items[future->call.link])
+               ? BATCH_NONE
+               : batches_kind_of(future->request);
 }
 
 static void transmit(struct calls *calls,

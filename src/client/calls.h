@@ -83,6 +83,9 @@ void calls_receive(struct calls *calls,
 void calls_end_batch(struct calls *calls, uint32_t link, uint64_t now_ms);
 /* The link has failed: the calls sent over it will get no response. */
 void calls_lose_link(struct calls *calls, uint32_t link, uint64_t now_ms);
+/* The link's transport has lost this try, or has certainly not delivered it. */
+void calls_lose_try(struct calls *calls, uint32_t link, uint64_t id, uint64_t now_ms);
+void calls_take_back(struct calls *calls, uint32_t link, uint64_t id, uint64_t now_ms);
 /* Completes all calls because the client is closing. */
 void calls_complete_all(struct calls *calls);
 

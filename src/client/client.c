@@ -5,6 +5,7 @@
 #include "base/extremes.h"
 #include "base/spare.h"
 #include "client/discovery.h"
+#include "client/transport.h"
 
 #include <limits.h>
 #include <poll.h>
@@ -43,10 +44,9 @@ bool client_take_submitted(struct consens_client *client)
 }
 
 /* Returns false at the first response that is invalid. */
-static bool take_responses(struct calls *calls, uint32_t index, uint64_t now_ms)
+static bool
+take_responses(struct calls *calls, uint32_t index, struct cs_view rest, uint64_t now_ms)
 {
-    struct cs_view rest =
-        view_of(zmq_msg_data(&calls->message), zmq_msg_size(&calls->message));
     uint32_t count = batches_take_header(&rest);
     for (uint32_t i = 1; i <= count; i++) {
         struct response response;
@@ -71,7 +71,9 @@ static bool receive(struct calls *calls, uint32_t index, uint64_t now_ms)
         if (!link_receive(link, &calls->message, &is_one)) {
             return true;
         }
-        if (!is_one || !take_responses(calls, index, now_ms)) {
+        const struct cs_view message =
+            view_of(zmq_msg_data(&calls->message), zmq_msg_size(&calls->message));
+        if (!is_one || !take_responses(calls, index, message, now_ms)) {
             link->error = LINK_IS_OTHER;
             return false;
         }
@@ -80,32 +82,51 @@ static bool receive(struct calls *calls, uint32_t index, uint64_t now_ms)
     return true;
 }
 
-static void note_server_key(struct consens_client *client, const struct link *link)
+/* Returns false if the link has failed. */
+static bool take_event(struct calls *calls,
+                       uint32_t index,
+                       const struct transport_event *event,
+                       uint64_t now_ms)
 {
-    const struct credential_key *key =
-        credential_key_at(link->credential, link->key_index);
-    if (key != NULL) {
-        client_lock(client);
-        memcpy(client->server_key, key->server_key, CURVE_KEY_BYTES);
-        client_unlock(client);
+    struct link *link = &calls->links.items[index];
+    link->denial = event->denial;
+    link->error = "";
+    if (event->kind == TRANSPORT_READY) {
+        link->state = LINK_READY;
+        link->failure_count = 0;
+        return true;
     }
+    if (event->kind == TRANSPORT_RESPONSE) {
+        const bool is_valid = take_responses(calls, index, event->response, now_ms);
+        link->error = is_valid ? "" : "its response is malformed";
+        return is_valid;
+    }
+    (void)snprintf(link->reason, sizeof link->reason, "%s", event->reason);
+    link->error = link->reason;
+    (event->kind == TRANSPORT_UNSENT ? calls_take_back
+                                     : calls_lose_try)(calls, index, event->id, now_ms);
+    return !event->is_fatal;
 }
 
-void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES])
+/* Returns false if the link has failed, as does the next function. */
+static bool serve_channel(struct calls *calls, uint32_t index, uint64_t now_ms)
 {
-    client_lock(client);
-    memcpy(out, client->server_key, CURVE_KEY_BYTES);
-    client_unlock(client);
+    const struct link *link = &calls->links.items[index];
+    struct transport_event event;
+    bool is_healthy = true;
+    for (int i = 0; i < MESSAGES_PER_TURN && is_healthy &&
+                    link->origin->transport->take(link->channel, &event);
+         i++) {
+        is_healthy = take_event(calls, index, &event, now_ms);
+        calls_publish(calls);
+    }
+    return is_healthy;
 }
 
 /* Reads responses before connection events: the node may have responded and then disconnected. */
-static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
+static bool serve_sockets(struct calls *calls, uint32_t index, uint64_t now_ms)
 {
     struct link *link = &calls->links.items[index];
-    if (link->state == LINK_CLOSED) {
-        return;
-    }
-    enum link_state before = link->state;
     bool is_healthy = receive(calls, index, now_ms);
     bool has_no_event = link->is_monitor_quiet;
     link->is_monitor_quiet = false;
@@ -115,6 +136,47 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
         link->error = error;
         is_healthy = false;
     }
+    return is_healthy;
+}
+
+static void note_connection(struct consens_client *client, const struct link *link)
+{
+    const struct credential_key *key =
+        credential_key_at(link->credential, link->key_index);
+    client_lock(client);
+    if (key != NULL) {
+        memcpy(client->server_key, key->server_key, CURVE_KEY_BYTES);
+    }
+    (void)snprintf(client->transport_address, HOST_ADDRESS_BYTES, "%s",
+                   link_has_transport(link) ? link->address : "");
+    client_unlock(client);
+}
+
+bool client_copy_transport_address(struct consens_client *client,
+                                   char out[HOST_ADDRESS_BYTES])
+{
+    client_lock(client);
+    memcpy(out, client->transport_address, HOST_ADDRESS_BYTES);
+    client_unlock(client);
+    return out[0] != '\0';
+}
+
+void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES])
+{
+    client_lock(client);
+    memcpy(out, client->server_key, CURVE_KEY_BYTES);
+    client_unlock(client);
+}
+
+static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
+{
+    struct link *link = &calls->links.items[index];
+    if (link->state == LINK_CLOSED) {
+        return;
+    }
+    enum link_state before = link->state;
+    bool is_healthy = link->channel != nullptr ? serve_channel(calls, index, now_ms)
+                                               : serve_sockets(calls, index, now_ms);
     if (is_healthy && link->report.refusal != NULL) {
         link->error = link->report.refusal;
         link->last_refusal = link->report.refusal;
@@ -124,7 +186,7 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
         links_fail(&calls->links, index, now_ms);
         calls_lose_link(calls, index, now_ms);
     } else if (link->state != before) {
-        note_server_key(calls->client, link);
+        note_connection(calls->client, link);
         calls->must_scan = true;
     }
 }
@@ -209,6 +271,14 @@ static void wait_for_events(struct consens_client *client)
         if (link->state == LINK_CLOSED) {
             continue;
         }
+        if (link->channel != nullptr) {
+            items[2 * count] = (struct pollfd){.fd = -1};
+            items[2 * count + 1] =
+                (struct pollfd){.fd = link->origin->transport->descriptor(link->channel),
+                                .events = POLLIN};
+            polled[count++] = link;
+            continue;
+        }
         has_input = has_input || may_have_input(link->dealer) ||
                     (link->state != LINK_READY && may_have_input(link->monitor));
         items[2 * count] = poll_item_of(link->monitor);
@@ -220,8 +290,9 @@ static void wait_for_events(struct consens_client *client)
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        polled[i]->is_monitor_quiet =
-            polled[i]->state == LINK_READY && items[2 * i].revents == 0;
+        polled[i]->is_monitor_quiet = polled[i]->state == LINK_READY &&
+                                      polled[i]->channel == nullptr &&
+                                      items[2 * i].revents == 0;
     }
     if (items[2 * count].revents != 0) {
         uint64_t signal_count = 0;

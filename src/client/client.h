@@ -19,6 +19,9 @@ consens_client_t *client_new(const struct endpoints *endpoints,
 void client_bind(consens_client_t *client, bool is_bound);
 /* The key that a node proved last; zeros if no secure connection was made. Thread: any. */
 void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES]);
+/* False if the last connection was not one of a transport. Otherwise `out` is its address. */
+bool client_copy_transport_address(struct consens_client *client,
+                                   char out[HOST_ADDRESS_BYTES]);
 
 /* Turns the submitted requests into calls. Returns false if the client is closing. */
 bool client_take_submitted(struct consens_client *client);

@@ -13,8 +13,6 @@
 #include <unistd.h>
 #include <zmq.h>
 
-enum { CA_FILE_BYTES_MAX = 1024 * 1024 }; // a system's whole trust store fits
-
 #define PEM_START "-----BEGIN "
 
 static const char TOKEN_MISMATCH[] =
@@ -51,7 +49,7 @@ static void reload_ca_file(struct client_credential *credential)
 {
     struct cs_buffer text = {0};
     // Without O_NONBLOCK, a pipe that has no writer would stop the I/O thread.
-    if (files_load(credential->file, O_NONBLOCK, CA_FILE_BYTES_MAX, &text) == 0) {
+    if (files_load(credential->file, O_NONBLOCK, CREDENTIAL_CA_BYTES_MAX, &text) == 0) {
         take_server_keys(credential, view_of_buffer(&text));
     }
     buffer_fini(&text);
@@ -72,8 +70,9 @@ static bool load_ca_file(struct client_credential *credential,
                          struct error *out_error)
 {
     struct cs_buffer text = {0};
-    int error = set_file(credential, path) ? files_load(path, 0, CA_FILE_BYTES_MAX, &text)
-                                           : ENAMETOOLONG;
+    int error = set_file(credential, path)
+                    ? files_load(path, 0, CREDENTIAL_CA_BYTES_MAX, &text)
+                    : ENAMETOOLONG;
     credential->mismatch = KEYLESS_MISMATCH;
     take_server_keys(credential, view_of_buffer(&text));
     bool is_utf16 = utf8_is_utf16(view_of_buffer(&text));

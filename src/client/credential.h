@@ -11,7 +11,10 @@
 #include "protocol/api/token.h"
 #include "protocol/wire/password.h"
 
-enum { CREDENTIAL_PATH_BYTES = 4096 };
+enum {
+    CREDENTIAL_PATH_BYTES = 4096,
+    CREDENTIAL_CA_BYTES_MAX = 1024 * 1024, // a system's whole trust store fits
+};
 
 struct credential_key {
     struct curve_pair own;
@@ -29,6 +32,11 @@ struct client_credential {
     void (*reload)(struct client_credential *credential);
     size_t prefix_bytes;                       // 0: there is no password
     uint8_t prefix[PASSWORD_PREFIX_BYTES_MAX]; // of every message
+    // For a transport with TLS (transport.h):
+    bool has_secret_file;                // `file` is the cluster's secret
+    bool is_root;                        // the keys follow from that file
+    bool forbids_plain;                  // no link may use a client port without keys
+    char ca_file[CREDENTIAL_PATH_BYTES]; // "": none
 };
 
 /* `ca_file` may be NULL. The errors never quote the token. */

@@ -42,10 +42,11 @@ void discovery_switch(struct discovery *discovery,
 
 /* ---- requests ---------------------------------------------------------------------- */
 
+/* Nothing is learned through a transport: the client ports are out of reach. */
 static void ask(struct link *link, uint64_t now_ms)
 {
     struct link_report *report = &link->report;
-    if (link->state == LINK_READY && report->asked_ms == 0 &&
+    if (link->state == LINK_READY && report->asked_ms == 0 && !link_has_transport(link) &&
         links_send_operation(link, OP_ENDPOINTS, DISCOVERY_ID)) {
         report->asked_ms = now_ms;
     }

@@ -1,5 +1,7 @@
 #include "client/endpoints.h"
 
+#include "base/clock.h"
+
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -166,7 +168,9 @@ static void look_up(void *data)
                        HOST_ADDRESS_BYTES);
     }
     if (endpoint->locate != NULL && host->count > 0) {
+        const uint64_t since_ms = clock_now_ms();
         endpoint->locate(endpoint, host);
+        host->located_ms = (uint32_t)(clock_now_ms() - since_ms);
         lookup->endpoint.is_located_again = true;
     }
 }

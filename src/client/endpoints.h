@@ -16,6 +16,7 @@ enum { ENDPOINT_BYTES = 300 }; // tcp://, a host of 255 characters, a port
 
 struct endpoint;
 struct host;
+struct transport; // transport.h
 
 /* Replaces the result of resolving `endpoint` by the client port of the node that responds at one
  * of these addresses. Runs on a background thread, and may block. */
@@ -28,6 +29,10 @@ struct endpoint {
     const char *advice;        // a constant sentence that follows its error; or NULL
     bool has_credential;       // for `locate`: the port must speak CURVE
     bool is_located_again;     // for `locate`: an earlier result has led nowhere
+    // For the addresses of `locate` that do not begin with tcp://; NULL: it must give none.
+    const struct transport *transport;
+    bool needs_transport; // for `locate`: it must give no client port
+    const char *node;     // for `transport`: the only node that may respond; NULL: any
 };
 
 struct endpoints {
@@ -64,8 +69,9 @@ struct host {
     char error[HOST_ERROR_BYTES]; // "": the name was resolved
     bool is_down;                 // the error is that of a node, which may come back
     struct node_tags tags;        // a node at the addresses must show one of them
+    uint32_t located_ms;          // the time that `locate` has taken
     uint32_t count;
-    char addresses[HOST_ADDRESSES_MAX][HOST_ADDRESS_BYTES]; // for ZeroMQ
+    char addresses[HOST_ADDRESSES_MAX][HOST_ADDRESS_BYTES]; // for ZeroMQ or the transport
 };
 
 /* Creates the task that finds all addresses of the endpoint. */

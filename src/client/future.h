@@ -8,6 +8,7 @@
 #define CONSENS_CLIENT_FUTURE_H
 
 #include "base/curve.h"
+#include "client/endpoints.h"
 #include "client/outcome.h"
 #include "client/request.h"
 
@@ -39,8 +40,9 @@ struct consens_client {
     struct future_queue callbacks; // done futures whose callback has not been called yet
     uint32_t in_flight_count;
     size_t in_flight_bytes;
-    uint8_t server_key[CURVE_KEY_BYTES]; // of the last secure connection
-    bool is_woken;                       // the I/O thread has work that it has not seen
+    uint8_t server_key[CURVE_KEY_BYTES];        // of the last secure connection
+    char transport_address[HOST_ADDRESS_BYTES]; // of the last connection; "": it had none
+    bool is_woken;      // the I/O thread has work that it has not seen
     bool is_polling;    // it may be asleep, and nobody has signalled wake_descriptor
     bool has_cancelled; // a future, since the I/O thread last looked
     bool is_closing;

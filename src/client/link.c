@@ -2,9 +2,9 @@
 
 #include "base/check.h"
 #include "base/extremes.h"
-#include "base/limits.h"
 #include "base/socket.h"
 #include "base/spare.h"
+#include "client/transport.h"
 
 #include <stdio.h>
 
@@ -14,9 +14,6 @@ enum {
     BACKOFF_MAX_MS = 1000,
     DOUBLINGS_MAX = 5,
     QUEUE_MESSAGES = 2 * CONSENS_IN_FLIGHT_MAX, // some belong to cancelled requests
-    // A full batch, then a transaction with its reads and previous values, with space to spare.
-    RESPONSE_BYTES_MAX =
-        LIMIT_CLIENT_ANSWER_BYTES + LIMIT_READ_BYTES + 2 * LIMIT_RESULTS_BYTES,
     ZAP_DENIED = 400,
     EVENTS = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED |
              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
@@ -33,7 +30,7 @@ void link_limit_unread(int messages_max)
 static void set_options(void *dealer, const char *address)
 {
     socket_set(dealer, ZMQ_IPV6, strchr(address, '[') != NULL);
-    socket_limit_frames(dealer, RESPONSE_BYTES_MAX + CURVE_FRAME_BYTES);
+    socket_limit_frames(dealer, LINK_RESPONSE_BYTES_MAX + CURVE_FRAME_BYTES);
     socket_set(dealer, ZMQ_LINGER, 0);
     socket_set(dealer, ZMQ_IMMEDIATE, 1);
     socket_set(dealer, ZMQ_RECONNECT_IVL, -1);
@@ -67,6 +64,10 @@ static void close_sockets(struct link *link)
     if (link->monitor != NULL) {
         (void)zmq_close(link->monitor);
     }
+    if (link->channel != nullptr) {
+        link->origin->transport->close(link->channel);
+    }
+    link->channel = nullptr;
     link->dealer = NULL;
     link->monitor = NULL;
 }
@@ -84,6 +85,16 @@ static bool dial(struct link *link, uint64_t now_ms)
 {
     int type = link->is_asking ? ZMQ_STREAM : ZMQ_DEALER;
     close_sockets(link);
+    if (link_has_transport(link)) {
+        link->due_ms = UINT64_MAX; // the transport has its own timeout
+        link->channel = link->origin->transport->open(link);
+        return link->channel != nullptr ||
+               set_error(link, LINK_NOT_DENIED, "too many files or threads are in use");
+    }
+    if (link->credential->forbids_plain) {
+        return set_error(link, LINK_DENIED,
+                         "this port is not encrypted, but the endpoints are https://");
+    }
     // libzmq does not report when it runs out of file descriptors for the connection.
     link->dealer = spare_files(LINK_FILES) ? zmq_socket(link->zmq_context, type) : NULL;
     if (link->dealer == NULL) {
@@ -149,6 +160,9 @@ static bool send_with_password(struct link *link, struct cs_view bytes)
 bool link_send(struct link *link, struct cs_view bytes)
 {
     CHECK(link->state == LINK_READY);
+    if (link->channel != nullptr) {
+        return link->origin->transport->send(link->channel, bytes);
+    }
     if (link->credential->prefix_bytes > 0) {
         return send_with_password(link, bytes);
     }

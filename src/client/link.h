@@ -8,12 +8,15 @@
  * One attempt to connect tries the credential's server keys in turn. If no handshake succeeds, it
  * ends by reading the node's greeting, to explain why. A link with keys never connects without one.
  *
+ * A link whose address is no ZeroMQ port has a channel of its endpoint's transport instead.
+ *
  * Thread: the client's I/O thread.
  */
 #ifndef CONSENS_CLIENT_LINK_H
 #define CONSENS_CLIENT_LINK_H
 
 #include "base/bytes.h"
+#include "base/limits.h"
 #include "client/credential.h"
 #include "client/endpoints.h"
 #include "client/greeting.h"
@@ -24,6 +27,9 @@ enum {
     LINK_FILES = 4, // its socket, the monitor's two ends, the connection
     // For TCP's and ZeroMQ's handshake; a hung process completes only TCP's.
     LINK_CONNECT_MS = 1000,
+    // A full batch, then a transaction with its reads and previous values, with space to spare.
+    LINK_RESPONSE_BYTES_MAX =
+        LIMIT_CLIENT_ANSWER_BYTES + LIMIT_READ_BYTES + 2 * LIMIT_RESULTS_BYTES,
 };
 
 // The error if another service listens at the endpoint.
@@ -75,8 +81,9 @@ struct link_report {     // the responses to `endpoints` on this connection (dis
 };
 
 struct link {
-    const char *endpoint;             // as the caller or a node wrote it
-    char address[HOST_ADDRESS_BYTES]; // for ZeroMQ; "": none at the moment
+    const char *endpoint; // as the caller or a node wrote it
+    char address
+        [HOST_ADDRESS_BYTES]; // tcp://, http:// or https://; "": none at the moment
     enum link_state state;
     uint64_t due_ms;
     uint64_t since_ms;      // when connecting began
@@ -101,7 +108,15 @@ struct link {
     void *zmq_context;
     void *dealer;
     void *monitor;
+    const struct endpoint *origin; // of the address
+    void *channel;                 // of its transport, instead of the sockets; or NULL
+    char reason[HOST_ERROR_BYTES]; // the transport's last error
 };
+
+static inline bool link_has_transport(const struct link *link)
+{
+    return link->address[0] == 'h';
+}
 
 /*
  * Limits what each link of the process receives while a callback blocks. Call it before creating

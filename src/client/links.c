@@ -18,6 +18,8 @@ enum {
     MISS_DOUBLINGS_MAX = 4,
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
     HEAD_START_MS = 50,      // likewise for a link, once addresses have been learned
+    // Of a client port before the transport, beyond twice the time of the URL's lookup.
+    DIRECT_HEAD_START_MS = 100,
     // Between two questions for a node's cluster:
     IDENTITY_PAUSE_MS = 50,     // it is starting, or has no cluster yet
     IDENTITY_SILENCE_MS = 1000, // it has not responded, or refuses the credential
@@ -55,6 +57,7 @@ set_endpoint(struct links *links, struct host_name *name, const struct endpoint 
     for (uint32_t i = 0; i < name->count; i++) {
         struct link *link = &links->items[name->first + i];
         *link = (struct link){.endpoint = name->endpoint.name,
+                              .origin = &name->endpoint,
                               .error = "",
                               .credential = &links->credential,
                               .socket_count = link->socket_count};
@@ -200,6 +203,7 @@ bool links_take_names(struct links *links)
         if (host.error[0] == '\0') {
             take_addresses(links, name, &host);
             name->tags = host.tags;
+            name->located_ms = host.located_ms;
             name->miss_count = 0;
         } else {
             bool is_new = links->items[name->first].address[0] == '\0';
@@ -330,9 +334,9 @@ bool links_has_several_given(const struct links *links)
     for (uint32_t i = 0; i < links->names[0].count; i++) {
         count += links->items[i].address[0] != '\0' ? 1 : 0;
     }
-    // The addresses of a URL are those of one node.
+    // The addresses that a URL's lookup has found are those of one node.
     return links->given_name_count > 1 ||
-           (count > 1 && links->names[0].endpoint.locate == NULL);
+           (count > 1 && links->names[0].tags.process == 0);
 }
 
 /* A URL whose node is silent has no address yet, so its default client port stands for it. */
@@ -365,7 +369,8 @@ void links_note_members(struct links *links,
 const struct node_tags *links_awaited_tags(const struct links *links, uint32_t index)
 {
     const struct link *link = &links->items[index];
-    if (link->state != LINK_READY || link->report.is_confirmed) {
+    if (link->state != LINK_READY || link->report.is_confirmed ||
+        link_has_transport(link)) {
         return NULL;
     }
     const struct node_tags *tags = &links->names[endpoint_index_of(links, index)].tags;
@@ -380,11 +385,42 @@ static bool is_usable(const struct links *links, uint32_t index)
             (link->report.is_member && !is_former(links, index)));
 }
 
+static bool is_needless(const struct links *links, uint32_t index)
+{
+    return link_has_transport(&links->items[index]) &&
+           links->names[endpoint_index_of(links, index)].is_direct;
+}
+
+static uint64_t direct_head_start_ms(const struct host_name *name)
+{
+    return DIRECT_HEAD_START_MS + 2 * (uint64_t)name->located_ms;
+}
+
+/* From when on a link with a transport may be chosen. */
+static uint64_t standby_until_ms(struct links *links, uint32_t index, uint64_t now_ms)
+{
+    struct host_name *name = &links->names[endpoint_index_of(links, index)];
+    uint64_t until_ms = 0;
+    for (uint32_t i = name->first; i < name->first + name->count; i++) {
+        const struct link *link = &links->items[i];
+        if (link->address[0] == '\0' || link_has_transport(link)) {
+            continue;
+        }
+        name->is_direct |= is_usable(links, i);
+        if (link->failure_number == 0 && links->items[index].state == LINK_CLOSED) {
+            links_maybe_connect(links, i, now_ms);
+            until_ms = larger(until_ms, link->since_ms + direct_head_start_ms(name));
+        }
+    }
+    return name->is_direct ? UINT64_MAX : until_ms;
+}
+
 void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms)
 {
     struct link *link = &links->items[index];
     if (link->state == LINK_CLOSED && link->address[0] != '\0' &&
-        now_ms >= link->due_ms && !is_former(links, index)) {
+        now_ms >= link->due_ms && !is_former(links, index) &&
+        !is_needless(links, index)) {
         link->report = (struct link_report){0};
         link_connect(link, links->zmq_context, now_ms);
     }
@@ -442,6 +478,11 @@ reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_m
         link->report.identity.has_responded) {
         return 0;
     }
+    const struct host_name *name = &links->names[endpoint_index_of(links, index)];
+    if (name->endpoint.transport != nullptr && !name->is_direct &&
+        !link_has_transport(link)) {
+        failover_ms = smaller(failover_ms, direct_head_start_ms(name));
+    }
     bool has_learned = links->count > links->given_count;
     return link->since_ms +
            (has_learned ? smaller(failover_ms, HEAD_START_MS) : failover_ms);
@@ -462,6 +503,12 @@ bool links_choose(struct links *links,
         if (links_is_learned(links, index) && is_former(links, index)) {
             continue;
         }
+        const uint64_t standby_ms =
+            link_has_transport(link) ? standby_until_ms(links, index, now_ms) : 0;
+        if (now_ms < standby_ms) {
+            *out_again_ms = smaller(*out_again_ms, standby_ms);
+            continue;
+        }
         links_maybe_connect(links, index, now_ms);
         bool is_fit =
             is_usable(links, index) && identify(links, index, now_ms, out_again_ms);
@@ -469,6 +516,8 @@ bool links_choose(struct links *links,
             return false;
         }
         if (is_fit) {
+            links->names[endpoint_index_of(links, index)].is_direct |=
+                !link_has_transport(link);
             links->preferred = index; // or links_avoid() would not move on from it
             *out_index = index;
             return true;
@@ -519,14 +568,17 @@ bool links_are_denied(const struct links *links, uint64_t since)
     bool is_unknown_user = false;
     for (uint32_t i = 0; i < links->count; i++) {
         const struct link *link = &links->items[i];
-        if (link->address[0] == '\0') {
+        if (link->address[0] == '\0' || is_needless(links, i)) {
             continue;
         }
         bool has_failed = link->failure_number > since;
         if (is_usable(links, i) || (!has_failed && !links_is_learned(links, i))) {
             return false;
         }
-        if (!links_is_learned(links, i)) {
+        // Beside a client port, the transport's failure need not be a denial.
+        const bool is_spare = link_has_transport(link) &&
+                              i != links->names[endpoint_index_of(links, i)].first;
+        if (!links_is_learned(links, i) && !is_spare) {
             has_given = true;
             is_by_all = is_by_all && link->denial >= LINK_DENIED;
         }
@@ -550,9 +602,12 @@ bool links_have_denial(const struct links *links)
             return false;
         }
         // A learned address may lead to another cluster, whose denial means nothing.
+        // A certificate that a transport does not trust says nothing about the client port.
+        const struct link *link = &links->items[i];
+        const bool is_doubtful = links_is_learned(links, i) || link_has_transport(link);
         is_any =
-            is_any || links->items[i].denial >=
-                          (links_is_learned(links, i) ? LINK_UNKNOWN_USER : LINK_DENIED);
+            is_any || (link->denial >= (is_doubtful ? LINK_UNKNOWN_USER : LINK_DENIED) &&
+                       !is_needless(links, i));
     }
     return is_any;
 }
@@ -576,7 +631,7 @@ static bool is_blocked(const struct links *links, uint32_t index)
     const struct link *link = &links->items[index];
     uint32_t endpoint = endpoint_index_of(links, index);
     return link->error[0] != '\0' && link->denial == LINK_NOT_DENIED &&
-           links->names[endpoint].endpoint.locate != NULL &&
+           !link_has_transport(link) && links->names[endpoint].endpoint.locate != NULL &&
            links->names[endpoint].error[0] == '\0';
 }
 
@@ -616,7 +671,12 @@ void links_add_errors(const struct links *links, struct error *message)
                       separator, link->address, link->endpoint, link->error);
             separator = "; ";
         } else if (link->error[0] != '\0') {
-            error_add(message, "%s%s: %s", separator, link->address, link->error);
+            error_add(message, "%s%s: %s", separator,
+                      link_has_transport(link) ? link->endpoint : link->address,
+                      link->error);
+            separator = "; ";
+        } else if (link->channel != nullptr && link->state == LINK_CONNECTING) {
+            error_add(message, "%s%s: it has not responded", separator, link->endpoint);
             separator = "; ";
         } else if (links_awaited_tags(links, i) != NULL) {
             error_add(message, "%s%s: %s", separator, link->address,

@@ -6,6 +6,9 @@
  * before its response. With a single address, the first calls follow the question at once, which
  * saves a round trip.
  *
+ * A URL may have a link with a transport besides those to client ports. That link stands by: it is
+ * used only if they have never worked, and once they have failed or had their head start.
+ *
  * Thread: the client's I/O thread, once it has started.
  */
 #ifndef CONSENS_CLIENT_LINKS_H
@@ -36,7 +39,9 @@ struct host_name { // an endpoint, and the lookup of its host name or URL
     char error[HOST_ERROR_BYTES]; // of the last lookup; "": none
     bool is_down;                 // see struct host
     struct node_tags tags;        // likewise
-    uint32_t miss_count;          // lookups that have failed while it had no address
+    uint32_t located_ms;          // likewise
+    bool is_direct;      // a client port has been usable, so it needs no transport
+    uint32_t miss_count; // lookups that have failed while it had no address
 };
 
 struct links {

@@ -116,12 +116,16 @@ static uint64_t ask_all(const struct link_survey *survey,
                         uint64_t now_ms)
 {
     struct tally tally = {.chosen = chosen};
+    const uint64_t tag = endpoints_tag_of(cluster_of(&links->items[chosen]));
     for (uint32_t n = 0; n < links->given_name_count; n++) {
         const struct host_name *name = &links->names[n];
         for (uint32_t i = name->first; i < name->first + name->count; i++) {
             const struct link *link = &links->items[i];
             const bool is_in_use = link->address[0] != '\0' || i == name->first;
-            if (i == chosen || (is_in_use && !is_twin(links, name, link))) {
+            // The URL's tag, or its client port, spares the transport the question.
+            const bool is_spare = link_has_transport(link) && i != name->first &&
+                                  (name->is_direct || name->tags.cluster == tag);
+            if (i == chosen || (is_in_use && !is_spare && !is_twin(links, name, link))) {
                 count_link(survey, links, name, i, now_ms, &tally);
             }
         }

@@ -11,10 +11,10 @@ static const char PREFIX[] = "CONSENS_";
 
 // Variables without a key: those of the server, of the commands, and of their jobs.
 static const char *const OTHERS[] = {
-    "CONFIG",    "NODE",      "NODES",   "ADOPT",   "REPLICA",   "TRACE",
-    "ENDPOINTS", "TOKEN",     "CA",      "FENCES",  "DISCOVERY", "FENCE",
-    "REVISION",  "SINCE",     "REASON",  "KEY",     "USER",      "PASSWORD",
-    "BACKUP",    "MAX_LEVEL", "RESTORE", "RECOVER", "SYSCONFDIR"};
+    "CONFIG",    "NODE",      "NODES",   "ADOPT",   "REPLICA",    "TRACE",
+    "ENDPOINTS", "TOKEN",     "CA",      "FENCES",  "DISCOVERY",  "FENCE",
+    "REVISION",  "SINCE",     "REASON",  "KEY",     "USER",       "PASSWORD",
+    "BACKUP",    "MAX_LEVEL", "RESTORE", "RECOVER", "SYSCONFDIR", "PROXY_LOGIN"};
 enum { OTHER_COUNT = sizeof OTHERS / sizeof OTHERS[0] };
 
 static bool ends(const char *text, const char *end)

@@ -1,5 +1,6 @@
 /*
- * fetch.h - one HTTP request to a node, for --join, for URLs as endpoints, and for `consens dev`.
+ * fetch.h - the program's HTTP client: for --join, for URLs as endpoints, and for `consens dev`.
+ * It follows no redirect.
  *
  * Thread: any. Without a sink, it blocks for a few times the patience at most.
  * SIGPIPE must be ignored or blocked.
@@ -11,6 +12,7 @@
 #include "net/crypto/secret.h"
 
 #include <jansson.h>
+#include <openssl/types.h>
 
 enum { FETCH_PATIENCE_MS = 2000, FETCH_LOGIN_BYTES = 192 };
 
@@ -23,14 +25,29 @@ enum fetch_outcome {
 /* Takes the body of a response with status 200, of any size. It must notice a short one itself. */
 struct fetch_sink {
     bool (*take)(void *context, struct cs_view part); // false: stop
-    // Asked whenever the patience ends before the response begins. It then applies to each MiB.
+    // Asked whenever the patience ends before the response begins; or NULL.
     bool (*may_wait)(void *context);
     void *context;
+    size_t
+        part_bytes; // of each part but the last, at least; the patience applies to each
+};
+
+struct fetch_connection { // for several requests to one server; zeroed but for `cancel`
+    int cancel;  // while this descriptor is readable, a request fails at once; or -1
+    BIO *stream; // NULL: it is closed
+    int descriptor;
+    uint64_t used_ms;
+};
+
+struct fetch_trust {               // the CAs that may have signed a server's certificate
+    const char *file;              // even an intermediate; or NULL
+    const struct secrets *secrets; // or NULL
+    bool has_system;
 };
 
 struct fetch_request {
     struct address address; // numeric
-    const char *url; // as written, for its host name; NULL: there is only the address
+    const char *url; // as written, for its host name and its path; NULL: only the address
     const char *path;
     uint32_t patience_ms; // for each step: connecting, the handshake, the response
     bool is_https;
@@ -45,24 +62,33 @@ struct fetch_request {
     bool is_token_secret;    // it is sent only over HTTPS
     bool verifies;           // the server's certificate, for the URL's host
     const char *authority;   // a PEM file; NULL: the CAs of the system
+    SSL_CTX *trusted;        // of fetch_new_trusted(), instead of those two; or NULL
+    struct cs_view fields;   // further header lines
+    struct cs_view bytes;    // a binary body, instead of `body`
     const struct fetch_sink *sink; // or NULL
+    struct fetch_connection *kept; // or NULL
 };
 
 struct fetch_response {
     uint32_t status; // 0: it is not HTTP
     json_t *body;    // NULL: it is not JSON. The caller releases it with json_decref()
     size_t head_bytes;
+    bool is_sent;   // the server may have got the request, whatever the outcome
     bool is_zeromq; // the server speaks ZMTP
     // Causes of FETCH_REFUSED:
     bool lacks_tls;
     bool has_alert; // the server has refused the handshake
 };
 
+/* For SSL_CTX_free(). Threads may share it. NULL: it has failed. */
+SSL_CTX *fetch_new_trusted(const struct fetch_trust *trust, struct error *out_error);
+void fetch_disconnect(struct fetch_connection *connection);
+
 /* The error is a clause about the server. Only FETCH_OK yields a body. */
 enum fetch_outcome fetch_get(const struct fetch_request *request,
                              struct fetch_response *out,
                              struct error *out_error);
-/* Its last step. The bytes may be any. */
+/* Parses a whole response as fetch_get() does. The bytes may be any. */
 struct fetch_response fetch_parse(struct cs_view bytes);
 
 #endif

@@ -12,6 +12,7 @@ import { root } from './modules.mjs';
 
 export const NAME = 'kv.corp.test';
 export const PASSWORD = 'alice:wonderland';
+export const LOGIN_TOKEN = 'token.of.a.job';
 const PASSWORD_HASH = '$2a$04$abcdefghijklmnopqrstuujZkTwHUiJ9XdZPwKfcfDo7dMp5DjlTu';
 // Together they exceed the 16 KiB that a node allows for other headers.
 const COOKIES = [0, 1, 2, 3, 4].map((i) => `session_${i}=${'c'.repeat(3500)}`);
@@ -31,16 +32,16 @@ const PROXIES = {
     },
     caddy: {
         language: 'caddyfile',
-        files: (recipe, port) => ({
+        files: (recipe, port, name) => ({
             Caddyfile: (recipe.startsWith('{') ? recipe : `{\n}\n${recipe}`)
                 .replace('{', '{\nadmin off\nauto_https off\nservers {\nprotocols h1 h2\n}')
-                .replace(`${NAME} {`, `https://${NAME}:${port} {\nbind 127.0.0.1\ntls kv.pem kv.key`),
+                .replace(`${name} {`, `https://${name}:${port} {\nbind 127.0.0.1\ntls kv.pem kv.key`),
         }),
         command: () => ['caddy', 'run'],
     },
     traefik: {
         language: 'yaml',
-        files: (recipe) => ({ 'kv.yml': recipe }),
+        files: (recipe) => ({ 'kv.yml': `${recipe}tls: {certificates: [{certFile: kv.pem, keyFile: kv.key}]}\n` }),
         command: (_, port) => ['traefik', `--entrypoints.web.address=127.0.0.1:${port}`, '--log.level=debug',
             '--providers.file.filename=kv.yml', '--global.checknewversion=false', '--global.sendanonymoususage=false'],
         isReady: (log) => log().includes('Adding route for'),
@@ -56,7 +57,8 @@ async function startLogin() {
         if (pathname === '/oauth2/start') {
             const cookies = valid.map((cookie) => `${cookie}; Path=/; HttpOnly`);
             response.writeHead(302, { 'Set-Cookie': cookies, Location: searchParams.get('rd') });
-        } else if (valid.every((cookie) => headers.cookie?.split('; ').includes(cookie))) {
+        } else if (headers.authorization === `Bearer ${LOGIN_TOKEN}` // as with --skip-jwt-bearer-tokens
+            || valid.every((cookie) => headers.cookie?.split('; ').includes(cookie))) {
             response.writeHead(202, { Authorization: `Bearer ${'j'.repeat(3000)}` });
         } else if (pathname === '/oauth2/auth') {
             response.writeHead(401);
@@ -77,9 +79,9 @@ function isListening(port) {
 
 /**
  * Puts a proxy before the cluster's first node until the test ends. `index` counts that proxy's recipes from 0, and
- * `edit` may change the recipe. Resolves to {url, port, log(), expire()}.
+ * `edit` may change the recipe. Resolves to {url, port, certificate, log(), expire()}.
  */
-export async function startProxy(rig, kind, index, cluster, edit = (recipe) => recipe) {
+export async function startProxy(rig, kind, index, cluster, edit = (recipe) => recipe, name = NAME) {
     const { language, files, command, isReady = () => true } = PROXIES[kind];
     const recipes = [...manual.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))];
     assert.equal(recipes.length, 3);
@@ -88,16 +90,16 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
     const login = await startLogin();
     const ports = { 3000: cluster.nodes[0].port, 4180: login.server.address().port };
     const recipe = edit(recipes[index][1])
-        .replaceAll('kv.example.org', NAME)
+        .replaceAll('kv.example.org', name)
         .replace(/:(3000|4180)\b/g, (_, old) => `:${ports[old]}`)
         .replace('/etc/consens/ca.pem', path.join(cluster.directory, 'ca.pem'))
         .replace(/\/etc\/(ssl|consens)/g, directory)
         .replace('HASH', () => PASSWORD_HASH);
-    for (const [name, text] of Object.entries({ ...files(recipe, port), htpasswd: `alice:${PASSWORD_HASH}\n` })) {
-        fs.writeFileSync(path.join(directory, name), text);
+    for (const [file, text] of Object.entries({ ...files(recipe, port, name), htpasswd: `alice:${PASSWORD_HASH}\n` })) {
+        fs.writeFileSync(path.join(directory, file), text);
     }
     execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'group:P-256', '-noenc', '-subj', '/CN=proxy',
-        '-addext', `subjectAltName=DNS:${NAME}`, '-keyout', 'kv.key', '-out', 'kv.pem'],
+        '-addext', `subjectAltName=DNS:${name}`, '-keyout', 'kv.key', '-out', 'kv.pem'],
     { cwd: directory, stdio: 'pipe' });
 
     const [program, ...words] = command(directory, port);
@@ -116,5 +118,5 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
     rig.defer(stop);
     await until(async () => (await isListening(port)) && isReady(log)).catch(() => assert.fail(`${kind}: ${output}`));
     const scheme = recipe.includes('listen 80;') ? 'http' : 'https';
-    return { url: `${scheme}://${NAME}:${port}`, port, log, expire: login.expire };
+    return { url: `${scheme}://${name}:${port}`, port, certificate: path.join(directory, 'kv.pem'), log, expire: login.expire };
 }

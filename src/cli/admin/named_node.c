@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "cli/console.h"
+#include "client/client.h"
 #include "protocol/wire/in_json.h"
 
 #include <jansson.h>
@@ -39,21 +40,51 @@ aim(const json_t *body, const char *name, struct target *target, struct error *o
                      name);
 }
 
+/* Behind a load balancer, a tunnel repeats each request until it reaches the member. */
+static void pin(const char *name, const struct endpoints *given, struct endpoints *out)
+{
+    out->count = 0;
+    for (uint32_t i = 0; i < given->count; i++) {
+        if (given->items[i].transport != nullptr) {
+            struct endpoint *endpoint = &out->items[out->count++];
+            *endpoint = given->items[i];
+            endpoint->needs_transport = true;
+            endpoint->node = name;
+        }
+    }
+}
+
 /* Asks any node for the members' addresses, and then connects to the named one alone. */
 int named_node_connect(const struct remote *remote, consens_client_t **out_client)
 {
-    json_t *body = NULL;
-    *out_client = NULL;
+    consens_client_t *client = nullptr;
+    consens_future_t *future = nullptr;
     struct target target;
     struct error error;
-    int code = remote_call_json(remote, OP_MEMBERS, &body);
+    char address[HOST_ADDRESS_BYTES];
+    *out_client = nullptr;
+    int code = remote_call(remote, remote_request(OP_MEMBERS, nullptr), &client, &future);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const struct consens_answer *answer = consens_future_get(future);
+    json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
+    code = remote_check(remote, answer);
     code = code == CLI_OK ? target_find(remote->command, &remote->target, &target) : code;
-    if (code == CLI_OK && aim(body, remote->node, &target, &error)) {
-        *out_client = target_connect(&target, 1);
-    } else if (code == CLI_OK) {
-        console_sanitize(error.text);
-        log_message("consens %s: %s", remote->command, error.text);
+    if (code == CLI_OK) {
+        const struct endpoints given = target.endpoints;
+        if (aim(body, remote->node, &target, &error)) {
+            if (client_copy_transport_address(client, address)) {
+                pin(remote->node, &given, &target.endpoints);
+            }
+            *out_client = target_connect(&target, (1u << target.endpoints.count) - 1);
+        } else {
+            console_sanitize(error.text);
+            log_message("consens %s: %s", remote->command, error.text);
+        }
     }
     json_decref(body);
+    consens_future_destroy(&future);
+    consens_client_destroy(&client);
     return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
 }

@@ -6,7 +6,8 @@
  * node then fails, the download restarts on another one. Nodes that were merely slow are retried
  * with a longer timeout.
  *
- * A client URL of etcd's API performs the read itself, and sends the file in one response.
+ * A client URL of etcd's API performs the read itself, and sends the file in one response. So
+ * does a URL whose client port is out of reach: a load balancer would mix the parts of several nodes.
  */
 #include "cli/admin/snapshot_save.h"
 
@@ -20,8 +21,10 @@
 #include "cli/jobs/job.h"
 #include "cli/output.h"
 #include "cli/remote/etcd_url.h"
+#include "cli/remote/gateway.h"
 #include "cli/remote/hints.h"
 #include "cli/terminal/terminal.h"
+#include "client/client.h"
 #include "client/request.h"
 #include "engine/snapshot/file.h"
 
@@ -62,6 +65,8 @@ struct save {
     uint64_t part_ms;     // for one part of the file
     uint32_t slow_mask;   // endpoints to retry with a longer timeout
     bool has_progress;    // stderr is a terminal
+    char tunnels[CONSENS_ENDPOINTS_MAX]
+                [HOST_ADDRESS_BYTES]; // by endpoint; "": none was needed
     // The current attempt:
     uint32_t index;            // of its endpoint
     uint64_t revision;         // the snapshot's minimum revision
@@ -111,6 +116,7 @@ static int choose_confirmed(struct save *save, uint32_t mask)
         if ((mask >> i & 1u) != 0 &&
             strcmp(save->target.endpoints.items[i].name, answer->endpoint) == 0) {
             save->index = i;
+            (void)client_copy_transport_address(client, save->tunnels[i]);
         }
     }
     if (code != CLI_OK && code != CLI_DENIED && answer->code != CONSENS_UNREACHABLE) {
@@ -124,7 +130,7 @@ static int choose_confirmed(struct save *save, uint32_t mask)
 }
 
 /* Returns 0 if the node is empty or does not respond, and sets *is_denied if it denies access. */
-static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is_denied)
+static uint64_t fetch_revision(struct save *save, uint32_t index, bool *is_denied)
 {
     consens_client_t *client = target_connect(&save->target, 1u << index);
     if (client == NULL) {
@@ -135,6 +141,7 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is
     const struct consens_answer *answer = consens_future_get(future);
     int code = check_preparation(save, answer);
     uint64_t revision = code == CLI_OK ? answer->revision : 0;
+    (void)client_copy_transport_address(client, save->tunnels[index]);
     *is_denied = *is_denied || code == CLI_DENIED;
     consens_future_destroy(&future);
     consens_client_destroy(&client);
@@ -342,7 +349,9 @@ static int begin_file(struct save *save, struct cs_view part)
 
 static int download(struct save *save)
 {
-    save->client = target_connect(&save->target, 1u << save->index);
+    struct target direct = save->target;
+    direct.endpoints.items[save->index].transport = nullptr;
+    save->client = target_connect(&direct, 1u << save->index);
     if (save->client == NULL) {
         return CLI_NOT_APPLIED;
     }
@@ -380,13 +389,47 @@ static bool take_url_part(void *context, struct cs_view part)
 static bool may_wait_for_url(void *context)
 {
     const struct save *save = context;
-    return clock_now_ms() < save->give_up_ms && etcd_url_is_live(save->url);
+    return clock_now_ms() < save->give_up_ms &&
+           (save->url == nullptr || etcd_url_is_live(save->url));
 }
 
-/* Downloads from a client URL of etcd's API. A node that stalls is marked for a slower retry. */
+static int
+fetch_from_client_url(struct save *save, const char *path, const struct fetch_sink *sink)
+{
+    const int code = select_url(save, save->index);
+    save->url->request.patience_ms = (uint32_t)save->part_ms;
+    return code == CLI_OK ? etcd_url_download(save->url, path, sink) : code;
+}
+
+static int
+fetch_from_gateway(struct save *save, const char *path, const struct fetch_sink *sink)
+{
+    struct gateway gateway;
+    struct fetch_response response = {};
+    struct error reason = {};
+    if (gateway_open(&gateway, &save->target.endpoints.items[save->index],
+                     save->tunnels[save->index], &save->target.credential, &reason)) {
+        gateway.request.path = path;
+        gateway.request.patience_ms = (uint32_t)save->part_ms;
+        gateway.request.sink = sink;
+        if (fetch_get(&gateway.request, &response, &reason) == FETCH_OK) {
+            gateway_explain(&response, &reason);
+        }
+    }
+    gateway_close(&gateway);
+    json_decref(response.body);
+    if (response.status == 200) {
+        return CLI_OK;
+    }
+    log_message("consens snapshot: %s: %s", endpoint_of(save), reason.text);
+    return response.status == 401 || response.status == 403 ? CLI_DENIED
+                                                            : CLI_NOT_APPLIED;
+}
+
+/* Downloads the file in one response. A node that stalls is marked for a slower retry. */
 static int download_url(struct save *save)
 {
-    const struct fetch_sink sink = {take_url_part, may_wait_for_url, save};
+    const struct fetch_sink sink = {take_url_part, may_wait_for_url, save, MIB};
     const char *path = save->remote.flags[OPTION_CONSISTENCY]
                            ? "/-/snapshot?consistency=local"
                            : "/-/snapshot";
@@ -394,9 +437,8 @@ static int download_url(struct save *save)
     save->revision = 0;
     save->part_code = CLI_OK;
     save->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
-    int code = select_url(save, save->index);
-    save->url->request.patience_ms = (uint32_t)save->part_ms;
-    code = code == CLI_OK ? etcd_url_download(save->url, path, &sink) : code;
+    int code = save->url != nullptr ? fetch_from_client_url(save, path, &sink)
+                                    : fetch_from_gateway(save, path, &sink);
     code = code == CLI_OK ? save->part_code : code;
     if (code == CLI_OK &&
         (save->head.file_bytes == 0 || save->output.bytes < save->head.file_bytes)) {
@@ -430,7 +472,9 @@ static int verify(const struct save *save)
 
 static int try_node(struct save *save)
 {
-    int code = save->url != NULL ? download_url(save) : download(save);
+    int code = save->url != NULL || save->tunnels[save->index][0] != '\0'
+                   ? download_url(save)
+                   : download(save);
     consens_client_destroy(&save->client);
     return code == CLI_OK ? verify(save) : code;
 }

@@ -49,7 +49,8 @@ static char *hide_credential(char *variable)
         return no_token;
     }
     const bool is_secret = is_same_name("CONSENS_PASSWORD=", variable) ||
-                           is_same_name("CONSENS_SECRET=", variable);
+                           is_same_name("CONSENS_SECRET=", variable) ||
+                           is_same_name("CONSENS_PROXY_LOGIN=", variable);
     return is_secret ? NULL : variable;
 }
 

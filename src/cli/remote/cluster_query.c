@@ -5,6 +5,7 @@
  */
 #include "cli/remote/cluster_query.h"
 
+#include "client/client.h"
 #include "client/discovery.h"
 #include "protocol/wire/endpoints.h"
 
@@ -49,7 +50,9 @@ static uint64_t probe(consens_client_t *client, struct target *target)
     bool is_valid =
         answer->code == CONSENS_OK &&
         endpoints_report_unpack(view_of(answer->value, answer->value_bytes), &report);
-    if (is_valid && target != NULL) {
+    char address
+        [HOST_ADDRESS_BYTES]; // where a tunnel is needed, no client port is in reach
+    if (is_valid && target != NULL && !client_copy_transport_address(client, address)) {
         const struct endpoint *given = &target->endpoints.items[0];
         bool is_local = address_is_loopback(&given->address) ||
                         strstr(given->name, "//localhost:") != NULL;

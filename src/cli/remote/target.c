@@ -7,8 +7,10 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/advice.h"
+#include "cli/remote/gateway.h"
 #include "cli/remote/input.h"
 #include "cli/remote/sources.h"
+#include "cli/remote/tunnel.h"
 #include "cli/remote/url.h"
 #include "client/client.h"
 #include "client/request.h"
@@ -215,8 +217,10 @@ static bool act_as_root(const struct settings *settings,
                         struct client_credential *out_credential,
                         struct error *out_error)
 {
-    *out_credential =
-        (struct client_credential){.mismatch = SECRET_MISMATCH, .reload = reload_root};
+    *out_credential = (struct client_credential){.mismatch = SECRET_MISMATCH,
+                                                 .reload = reload_root,
+                                                 .has_secret_file = true,
+                                                 .is_root = true};
     (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
                    settings->secret);
     if (!load_root(out_credential, out_error)) {
@@ -260,6 +264,7 @@ static bool use_token(const struct sources *sources,
         (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
                        settings->secret);
         out_credential->reload = reload_server_keys;
+        out_credential->has_secret_file = true;
         credential_reload(out_credential);
     }
     return credential_check_server_key(out_credential, out_error);
@@ -273,7 +278,17 @@ static bool may_act_as_root(const struct settings *settings, const struct endpoi
            (security == SETTINGS_MIXED && offers_secure_port(settings, given));
 }
 
-/* The secret encrypts the password. Only http:// or tcp:// without a CA waives that (U12). */
+/* If so, TLS can protect a command that has no keys. */
+static bool are_all_https(const struct endpoints *endpoints)
+{
+    bool are_all = true;
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        are_all &= url_is_https(&endpoints->items[i]);
+    }
+    return are_all;
+}
+
+/* The secret or TLS encrypts the password. Only http:// or tcp:// without a CA waives that (U12). */
 static bool use_account(const struct sources *sources,
                         const struct settings *settings,
                         struct target *target,
@@ -285,11 +300,11 @@ static bool use_account(const struct sources *sources,
         const struct endpoint *endpoint = &target->endpoints.items[i];
         expects_encryption |= url_is_https(endpoint) || url_lacks_scheme(endpoint);
     }
-    if (expects_encryption && !has_secret) {
+    if (expects_encryption && !has_secret && !are_all_https(&target->endpoints)) {
         return error_set(out_error,
-                         "commands would send the password unencrypted. Add --secret or "
-                         "CONSENS_SECRET, or write http:// to allow that, or use a token "
-                         "instead of a user, or the HTTPS port with curl -u, or etcdctl");
+                         "commands would send the password unencrypted. Write https:// "
+                         "for each endpoint, or add --secret or CONSENS_SECRET, or write "
+                         "http:// to allow that");
     }
     return (!has_secret || act_as_root(settings, &target->credential, out_error)) &&
            credential_add_password(sources->account->name, sources->account->password,
@@ -312,16 +327,18 @@ static bool find_credential(const struct sources *sources,
         return variables_check_root(environ, out_error) &&
                act_as_root(settings, &target->credential, out_error);
     }
+    if (are_all_https(&target->endpoints)) {
+        return true;
+    }
     // Whoever writes https:// or names a CA expects encryption.
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         if (url_is_https(&target->endpoints.items[i])) {
-            return error_set(out_error,
-                             "%s needs a token, but none was given; set CONSENS_TOKEN, "
-                             "or use --token-file or --config. If it is a client URL of "
-                             "etcd's API, pass the node's native port instead. "
-                             "Commands cannot use a proxy's TLS, so a cluster "
-                             "without a secret needs http:// or tcp://",
-                             target->endpoints.items[i].name);
+            return error_set(
+                out_error,
+                "%s needs a token, but none was given; set CONSENS_TOKEN, "
+                "or use --token-file or --config. Without one, all endpoints "
+                "must be https://, or none",
+                target->endpoints.items[i].name);
         }
     }
     return sources->ca == NULL ||
@@ -329,6 +346,25 @@ static bool find_credential(const struct sources *sources,
                      "a CA file is given, but no token; set CONSENS_TOKEN or use "
                      "--token-file, or omit --ca and CONSENS_CA to connect "
                      "without encryption");
+}
+
+/* Lets the URLs carry requests, except for a token over plain HTTP. */
+static void allow_tunnels(const char *ca_file, struct target *target)
+{
+    struct client_credential *credential = &target->credential;
+    const bool has_keys = credential->key_count > 0;
+    credential->forbids_plain = !has_keys && are_all_https(&target->endpoints);
+    (void)snprintf(credential->ca_file, sizeof credential->ca_file, "%s",
+                   ca_file != nullptr ? ca_file : "");
+    for (uint32_t i = 0; i < target->endpoints.count; i++) {
+        struct endpoint *endpoint = &target->endpoints.items[i];
+        endpoint->has_credential = has_keys;
+        if (endpoint->locate != nullptr && (url_is_https(endpoint) || !has_keys)) {
+            endpoint->transport = &tunnel_transport;
+            endpoint->needs_transport =
+                url_is_https(endpoint) && (!has_keys || gateway_has_login());
+        }
+    }
 }
 
 /* ---- the endpoints ----------------------------------------------------------------- */
@@ -431,6 +467,7 @@ find(const struct target_options *options, struct target *target, struct error *
     if (!find_credential(&sources, &settings, target, out_error)) {
         return CLI_DENIED;
     }
+    allow_tunnels(sources.ca, target);
     target->credential.advice = sources.account != NULL            ? ADVICE_USER
                                 : sources.token != NULL            ? ADVICE_TOKEN
                                 : target->credential.key_count > 0 ? ADVICE_SECRET
@@ -469,9 +506,7 @@ target_try_connect(const struct target *target, uint32_t mask, struct error *out
     struct endpoints chosen = {0};
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         if ((mask >> i & 1u) != 0) {
-            struct endpoint *endpoint = &chosen.items[chosen.count++];
-            *endpoint = target->endpoints.items[i];
-            endpoint->has_credential = target->credential.key_count > 0;
+            chosen.items[chosen.count++] = target->endpoints.items[i];
         }
     }
     consens_client_t *client = client_new(&chosen, &target->credential, out_error);

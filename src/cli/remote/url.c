@@ -2,6 +2,8 @@
 
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/text.h"
+#include "cli/remote/gateway.h"
 #include "config/members.h"
 #include "protocol/wire/in_json.h"
 
@@ -131,6 +133,16 @@ static void add_port(struct address address, uint32_t port, struct host *host)
     host->count += host->count == 0 || strcmp(text, host->addresses[0]) != 0 ? 1 : 0;
 }
 
+static void add_tunnel(const struct endpoint *endpoint,
+                       const struct address *address,
+                       struct host *host)
+{
+    host->error[0] = '\0';
+    host->is_down = false;
+    address_format(url_is_https(endpoint) ? HTTPS : HTTP, address,
+                   host->addresses[host->count++], HOST_ADDRESS_BYTES);
+}
+
 bool url_is_same_host(const struct address *left, const struct address *right)
 {
     return strcasecmp(left->name, right->name) == 0 && address_has_same_ip(left, right);
@@ -201,7 +213,6 @@ static void choose_port(const struct endpoint *endpoint,
                      "with CONSENS_CLIENT=tcp://HOST:PORT");
         return;
     }
-    host->tags = node->tags;
     if (port == &node->client && node->client_advertised.port != 0) {
         bool is_direct = node->http.port == reached->port && listens_on(port, reached);
         choose_advertised(endpoint, reached, node, is_direct ? port->port : 0, host);
@@ -241,7 +252,15 @@ void url_take_response(const struct endpoint *endpoint,
     if (response->is_zeromq) {
         refuse(out_host, "it is not an HTTP port; if it is a client port, write tcp://");
     } else if (read_listeners(response->body, &node)) {
-        choose_port(endpoint, reached, &node, out_host);
+        out_host->tags = node.tags;
+        if (!endpoint->needs_transport) {
+            choose_port(endpoint, reached, &node, out_host);
+        }
+        if (endpoint->transport != nullptr) {
+            add_tunnel(endpoint, reached, out_host);
+        }
+    } else if (gateway_is_barred(response) && endpoint->transport != nullptr) {
+        add_tunnel(endpoint, reached, out_host); // which reports that as a denial
     } else if (response->status == 404 && json_integer_value(code) == GRPC_NOT_FOUND) {
         refuse(out_host, "it is the port of etcd's API; pass the node's HTTP port, by "
                          "default 3000. A node that was started as etcd needs "
@@ -251,10 +270,14 @@ void url_take_response(const struct endpoint *endpoint,
     } else if (json_is_true(json_object_get(response->body, "retryable"))) {
         report_down(out_host, reached, "the node is overloaded or stopping");
     } else if (response->status / 100 == 5 || response->status == 429) {
-        report_down(out_host, reached, "a proxy responds, but does not reach the node");
+        refuse(out_host, "a proxy responds, but does not reach the node (HTTP %u)",
+               response->status);
+        out_host->is_down = true;
     } else {
-        refuse(out_host, "it does not respond like a consens node; pass the node's HTTP "
-                         "port, by default 3000");
+        refuse(out_host,
+               "it does not respond like a consens node; pass the node's HTTP "
+               "port, by default 3000, or the URL under which a proxy serves it "
+               "without a login page");
     }
 }
 
@@ -343,6 +366,11 @@ static void locate(const struct endpoint *endpoint, struct host *host)
         if (!address_read("tcp://", resolved.addresses[i], &address, &ignored)) {
             continue;
         }
+        // The lookup could not pass the proxy, because it verifies no certificate.
+        if (endpoint->needs_transport && gateway_has_login()) {
+            add_tunnel(endpoint, &address, host);
+            continue;
+        }
         ask(endpoint, &address, FETCH_PATIENCE_MS, host);
         if (!host->is_down) {
             compare_later(endpoint, &resolved, i, &address, host);
@@ -363,12 +391,18 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
     if (strchr(authority, '@') != NULL) {
         (void)snprintf(authority, sizeof endpoint->name - strlen(scheme), "...");
         return error_set(out_reason, "it has a user name; remove it, and pass a token in "
-                                     "CONSENS_TOKEN or with --token-file");
+                                     "CONSENS_TOKEN or with --token-file, and a proxy's "
+                                     "login in " GATEWAY_LOGIN_VARIABLE);
     }
-    if (authority[bytes] != '\0' && strcmp(authority + bytes, "/") != 0) {
+    const char *path = authority + bytes;
+    if (path[strspn(path, scheme[0] != '\0' ? TEXT_ALPHANUMERIC "/-._~" : "/")] != '\0' ||
+        strstr(path, "//") != nullptr || strstr(path, "/-/") != nullptr ||
+        strstr(path, TOKEN_PREFIX) != nullptr) {
         (void)snprintf(authority + bytes, sizeof endpoint->name - strlen(scheme) - bytes,
                        "/...");
-        return error_set(out_reason, "it has a path or a query; remove that");
+        return error_set(
+            out_reason,
+            "it has a path or a query; keep only the path under which a proxy serves the node");
     }
     memcpy(text, authority, bytes);
     const uint32_t default_port = url_is_https(endpoint) ? 443 : 80; // as for curl

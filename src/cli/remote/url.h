@@ -1,7 +1,7 @@
 /*
  * url.h - lets an endpoint be a node's http:// or https:// URL.
  *
- * Commands speak the client protocol, so a URL only serves to find the client port: GET /-/live
+ * Commands prefer the client port, which is faster and lets them find the other members. GET /-/live
  * returns the node's listen addresses. The client does that in the background, as it resolves a
  * host name (client/endpoints.h), and again after a connection has failed.
  *
@@ -10,8 +10,10 @@
  * the client port listens on that address. Another cluster may listen on either, so the client uses
  * one only after the node there has shown a tag of /-/live (client/discovery.h).
  *
- * The request has no credential, and the certificate is not verified: https:// needs a token, and
- * the CURVE handshake on the client port authenticates the node before anything else is sent.
+ * The URL itself is a further address, for where no client port can be reached (tunnel.h).
+ *
+ * The lookup has no credential, and does not verify the certificate: the CURVE handshake or the
+ * tunnel authenticates the server before anything else is sent.
  *
  * HOST:PORT is such a URL too: https:// if the client has a token or the secret, or else http://.
  *

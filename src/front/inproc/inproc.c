@@ -8,6 +8,7 @@
 #include "protocol/wire/caller.h"
 #include "protocol/wire/client_request.h"
 #include "protocol/wire/client_response.h"
+#include "protocol/wire/message_id.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -43,6 +44,7 @@ struct inproc {
     struct cs_buffer queued;         // a bundle
     uint32_t queued_count;
     struct cs_view bundled; // the rest of `received`
+    struct cs_view packed;  // the last response
     bool has_failed;        // since the last inproc_flush()
     struct entry *entries;  // by ticket
     uint32_t entry_count;
@@ -194,16 +196,26 @@ static void send_queued(struct inproc *inproc)
     }
 }
 
-void inproc_tell(struct inproc *inproc, const struct request *request)
+static void
+queue(struct inproc *inproc, const struct request *request, struct cs_view verbatim)
 {
     struct cs_buffer *queued = &inproc->queued;
     size_t start = bundle_begin_message(queued);
     caller_pack(queued, &request->caller);
-    client_request_pack(queued, request);
+    if (verbatim.bytes > 0) {
+        message_put_with_id(queued, verbatim, request->ticket);
+    } else {
+        client_request_pack(queued, request);
+    }
     bundle_end_message(queued, start);
     if (++inproc->queued_count >= QUEUED_MAX || queued->bytes > QUEUED_BYTES_MAX) {
         send_queued(inproc);
     }
+}
+
+void inproc_tell(struct inproc *inproc, const struct request *request)
+{
+    queue(inproc, request, view_of(nullptr, 0));
 }
 
 uint32_t inproc_ask(struct inproc *inproc,
@@ -214,7 +226,7 @@ uint32_t inproc_ask(struct inproc *inproc,
     inproc->entries[ticket].descriptor =
         request->descriptor > 0 ? (uint32_t)request->descriptor : 0;
     request->ticket = id_of(inproc, ticket);
-    inproc_tell(inproc, request);
+    queue(inproc, request, pending->verbatim);
     return ticket;
 }
 
@@ -272,6 +284,7 @@ bool inproc_take(struct inproc *inproc,
     if (inproc->bundled.bytes > 0) {
         bytes = bundle_take(&inproc->bundled);
     }
+    inproc->packed = id == 0 ? bytes : view_of(nullptr, 0);
     if (id != 0) { // an event is not packed (front/zmq/fanout.c)
         memcpy(out_response, bytes.data, sizeof *out_response);
         out_response->id = id;
@@ -289,6 +302,11 @@ bool inproc_take(struct inproc *inproc,
         add_free(inproc, ticket);
     }
     return true;
+}
+
+struct cs_view inproc_packed(const struct inproc *inproc)
+{
+    return inproc->packed;
 }
 
 struct inproc_message *inproc_keep(struct inproc *inproc)

@@ -23,6 +23,8 @@ struct inproc_pending { // the sender's note about a request
     void (*callback)(void);
     void *context;
     uint32_t operation; // enum op
+    // The valid message that the request was unpacked from, which the engine then gets; or empty.
+    struct cs_view verbatim;
 };
 
 /*
@@ -60,6 +62,8 @@ uint32_t inproc_count_abandoned(const struct inproc *inproc);
 bool inproc_take(struct inproc *inproc,
                  struct response *out_response,
                  struct inproc_pending *out_pending);
+/* The bytes of the last response, which last as its views do. A mux stream's event has none. */
+struct cs_view inproc_packed(const struct inproc *inproc);
 /* Makes the views of the last response last until the result is freed. Not for etcd's API. */
 struct inproc_message *inproc_keep(struct inproc *inproc);
 /* Accepts NULL. Until now, the engine has counted a large message in the memory budget. */

@@ -16,6 +16,7 @@ bool txn_serve(struct exchange *exchange);
 bool undo_serve(struct exchange *exchange);
 bool watch_serve(struct exchange *exchange);
 bool json_form_serve(struct exchange *exchange);
+bool call_serve(struct exchange *exchange);
 
 /* As serve_call(), but they label the reply, and are false also if the response is an error. */
 bool read_call(struct exchange *exchange,

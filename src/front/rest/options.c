@@ -13,6 +13,8 @@ enum { // after those of protocol/api/options.h, the parameters that only HTTP h
     PARAMETER_IF_MATCH = OPTION_COUNT,
     PARAMETER_IF_NONE_MATCH,
     PARAMETER_TO,
+    PARAMETER_CLUSTER,
+    PARAMETER_NODE,
     PARAMETER_PREFIX,
     PARAMETER_SELECTOR, // of the request's operation (protocol/api/ops.h)
     PARAMETERS,
@@ -28,6 +30,8 @@ static const struct parameter {
     [PARAMETER_IF_MATCH] = {"if-match", HEAD_IF_MATCH, TAKES_NOTHING},
     [PARAMETER_IF_NONE_MATCH] = {"if-none-match", HEAD_IF_NONE_MATCH, TAKES_NOTHING},
     [PARAMETER_TO] = {"to", NO_HEADER, TAKES_NOTHING},
+    [PARAMETER_CLUSTER] = {"cluster", NO_HEADER, TAKES_NOTHING},
+    [PARAMETER_NODE] = {"node", NO_HEADER, TAKES_NOTHING},
     [PARAMETER_PREFIX] = {"prefix", NO_HEADER, TAKES_END},
 #define COLUMN_HTTP(name, header, takes) name, header, takes
 #define COLUMN_NO_HTTP                   NULL, NO_HEADER, 0
@@ -332,6 +336,20 @@ static bool read_to(const struct parser *parser)
                   "name the new leader: POST /-/leader?to=NAME");
 }
 
+static bool read_destination(const struct parser *parser)
+{
+    struct options *options = parser->options;
+    const struct cs_view cluster = parser->values[PARAMETER_CLUSTER];
+    options->node = parser->values[PARAMETER_NODE];
+    options->has_cluster = cluster.data != nullptr;
+    if (parser->route->kind != ROUTE_CALL &&
+        (options->has_cluster || options->node.data != nullptr)) {
+        return refuse_misplaced(parser, options->has_cluster ? "cluster" : "node");
+    }
+    return !options->has_cluster || text_parse_u64(cluster, &options->cluster_tag) ||
+           refuse_value(parser, PARAMETER_CLUSTER, "the cluster_tag of /-/live");
+}
+
 /* A browser that reconnects repeats its URL, and adds the id of the last event that it received. */
 static bool read_last_event(const struct parser *parser, struct cs_view id)
 {
@@ -458,6 +476,7 @@ bool options_read(const struct route *route,
     }
     out_options->has_limit = parser.values[OPTION_LIMIT].data != NULL;
     return read_selector(&parser) && read_prefix(&parser) && read_to(&parser) &&
+           read_destination(&parser) &&
            read_last_event(&parser, head->fields[HEAD_LAST_EVENT_ID]) &&
            read_conditions(&parser) && options_check_combinations(out_options, refusal);
 }

@@ -29,6 +29,9 @@ struct options { // views point into the head or into `text`
     struct tags if_none_match;
     struct cs_view to;     // of ROUTE_LEADER
     struct cs_view prefix; // of a list, a watch or a clear: appended to the path
+    struct cs_view node;   // of ROUTE_CALL, as are the next two
+    uint64_t cluster_tag;
+    bool has_cluster;
     bool has_limit;
     size_t text_bytes;
     uint8_t text[OPTIONS_TEXT_BYTES]; // decoded from the query; not cleared

@@ -29,6 +29,7 @@ static const char *const content_fields[] = {
     [CONTENT_EVENTS] = TYPE("text/event-stream"),
     [CONTENT_LINE_STREAM] = TYPE("application/x-ndjson") UNBUFFERED,
     [CONTENT_EVENT_STREAM] = TYPE("text/event-stream") UNBUFFERED,
+    [CONTENT_FRAME_STREAM] = TYPE("application/octet-stream") UNBUFFERED,
 };
 
 struct http_reply reply_of(enum content content, struct cs_view body)

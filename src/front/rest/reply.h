@@ -22,6 +22,7 @@ enum content {
     CONTENT_EVENTS, // Server-Sent Events
     CONTENT_LINE_STREAM,
     CONTENT_EVENT_STREAM,
+    CONTENT_FRAME_STREAM,
 };
 
 struct labels {            // header fields; zero, NULL or empty omits a field

@@ -84,7 +84,7 @@ static enum http_step plan(void *state, struct http_plan *out)
         op_is_write(route->operation) || exchange->options.request.undoing.is_confirmed;
     out->user = exchange->user;
     // The other requests never wait for the cluster.
-    if (op_row_of(route->operation)->kind != OP_IS_LOCAL) {
+    if (op_row_of(route->operation)->kind != OP_IS_LOCAL || route->kind == ROUTE_CALL) {
         out->pool = exchange->options.request.wait_ms > 0 ? HTTP_POOL_LONG_POLL
                                                           : HTTP_POOL_REGULAR;
     }
@@ -92,6 +92,9 @@ static enum http_step plan(void *state, struct http_plan *out)
         out->body_name = "JSON body";
         out->body_bytes_max = json_request_bytes_max(
             route->operation, exchange->shared->settings->limit_value_bytes);
+    } else if (route->kind == ROUTE_CALL) {
+        out->body_name = "message";
+        out->body_bytes_max = LIMIT_CLIENT_MESSAGE_BYTES;
     } else if (route->operation == OP_TXN) {
         out->body_name = "txn";
         out->body_bytes_max = LIMIT_VALUE_BYTES;
@@ -124,6 +127,8 @@ static bool dispatch(struct exchange *exchange)
         return undo_serve(exchange);
     case ROUTE_JSON:
         return json_form_serve(exchange);
+    case ROUTE_CALL:
+        return call_serve(exchange);
     case ROUTE_STATUS:
         return admin_serve_status(exchange);
     case ROUTE_LIVE:

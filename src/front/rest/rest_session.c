@@ -62,6 +62,7 @@ static void receive_all(struct rest_session *session)
             inproc_free(&exchange->call.message);
             exchange->call.message = inproc_keep(session->inproc);
             exchange->call.response = response;
+            exchange->call.packed = inproc_packed(session->inproc);
             exchange->call.has_response = true;
             exchange->request->client->is_heavy = response.result.value.bytes +
                                                       response.result.items.bytes +
@@ -136,7 +137,9 @@ bool rest_session_send(struct exchange *exchange, struct request *request)
     call->deadline_ms =
         clock_now_ms() + request->wait_ms + request->timeout_ms + WAIT_MARGIN_MS;
     request->descriptor = call->is_long_poll ? exchange->request->client->descriptor : -1;
-    const struct inproc_pending pending = {.owner = exchange, .tickets = &call->ticket};
+    const struct inproc_pending pending = {.owner = exchange,
+                                           .tickets = &call->ticket,
+                                           .verbatim = call->verbatim};
     (void)inproc_ask(session->inproc, request, &pending);
     session->may_have_input = true; // sending may consume the edge
     return true;

@@ -52,6 +52,7 @@ static const struct {
     {"/-/whoami", ROUTE_REPORT, OP_WHOAMI},
     {"/-/callers", ROUTE_REPORT, OP_CALLERS},
     {"/-/brake", ROUTE_REPORT, OP_BRAKE},
+    {"/-/call", ROUTE_CALL, OP_STATUS},
     {"/-/ui", ROUTE_REDIRECT, OP_STATUS},
 };
 
@@ -126,7 +127,8 @@ static bool find_page(struct cs_view path, struct route *route, struct refusal *
         if (view_is_text(path, PAGES[i].path)) {
             route->kind = PAGES[i].kind;
             route->operation = PAGES[i].operation;
-            bool is_post = strcmp(RULES[route->operation].method, "POST") == 0;
+            bool is_post = route->kind == ROUTE_CALL ||
+                           strcmp(RULES[route->operation].method, "POST") == 0;
             route->allow = is_post ? POST_METHODS : SERVER_METHODS;
             return true;
         }
@@ -416,7 +418,7 @@ bool route_find(struct cs_view method,
     if (out_route->kind == ROUTE_TOKEN && out_route->operation != OP_TOKEN_CONFIRM) {
         return choose_token_operation(method, out_route, refusal);
     }
-    if (out_route->kind == ROUTE_JSON) {
+    if (out_route->kind == ROUTE_JSON || out_route->kind == ROUTE_CALL) {
         return view_is_text(method, "POST") || refuse_method(out_route, method, refusal);
     }
     return has_method(&RULES[out_route->operation], method) ||

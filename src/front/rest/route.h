@@ -23,6 +23,7 @@ enum route_kind {
     ROUTE_TXN,
     ROUTE_UNDO,
     ROUTE_JSON, // the body has the key
+    ROUTE_CALL, // the body is a request of the client protocol
     ROUTE_STATUS,
     ROUTE_LIVE,
     ROUTE_READY,

@@ -48,6 +48,8 @@ struct rest_call {   // an exchange's request to the engine; see rest_session.h
     uint64_t deadline_ms;
     struct inproc_message *message; // holds the views of the last response
     struct response response;
+    struct cs_view packed;   // its bytes
+    struct cs_view verbatim; // of the next request; see struct inproc_pending
 };
 
 struct exchange { // one request and its reply

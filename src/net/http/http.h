@@ -155,6 +155,8 @@ struct http_stream {
     // as connection 0, and large ones as connection 1.
     bool is_large;
     const char *heartbeat; // sent after 20 s of silence; NULL: nothing
+    uint32_t
+        idle_ms; // after this silence, read() is called four times a second; 0: never
     /* The next begin() or read() must end the reply with this error, which is valid until then. */
     void (*refuse)(struct http_stream *stream, const struct refusal *refusal);
 };

@@ -355,7 +355,10 @@ static void tick(struct streams *all, uint64_t now_ms)
         if (is_silent) {
             put_chunk(stream, view_of_text(heartbeat));
         }
-        if (is_silent || !stream->has_head || !stream->source->mux_stream.has_sent) {
+        const uint32_t idle_ms = stream->source->idle_ms;
+        const bool is_idle = idle_ms > 0 && now_ms >= stream->active_ms + idle_ms;
+        if (is_silent || is_idle || !stream->has_head ||
+            !stream->source->mux_stream.has_sent) {
             advance(stream);
         }
     }

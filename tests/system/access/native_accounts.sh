@@ -56,7 +56,7 @@ for endpoint in "$http" "$client"; do
 done
 like 'the variables work too' '^2 exit 0' "$(CONSENS_USER=app CONSENS_PASSWORD=${app#*:} run get app/k)"
 like 'a user without a password is an error' 'CONSENS_PASSWORD.*exit 2' "$(run get app/k --user app | paste -s)"
-like 'so is a password where encryption is expected' 'unencrypted.*exit 6' \
+like 'so is a password where encryption is expected' 'does not speak TLS.*exit 2' \
     "$(run get app/k --user "$app" --endpoints "${http/http/https}" | paste -s)"
 like 'the rights hold' 'lacks the right.*exit 6' "$(run put other 1 --user "$app" | paste -s)"
 like "a lock's command inherits the user" '^2 exit 0' "$(run lock app/lock --user "$app" -- "$consens" get app/k)"

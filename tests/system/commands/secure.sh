@@ -93,7 +93,8 @@ gives 0 'NAME .*n1 .*n2 .*n3 .*security: secure' \
 gives 2 'write https://' with web consens get web/k --endpoints "${urls[0]/https/http}"
 gives 2 'has a user name' consens get web/k --endpoints "https://web:$(cat web.token)@${urls[0]#*//}"
 gives 2 "port of etcd's API" with web consens get web/k --endpoints "https://$(etcd_address 0)"
-gives 6 'needs a token' consens get web/k --endpoints "${urls[0]}"
+gives 6 'requires a token' consens get web/k --endpoints "${urls[0]}" --ca ca.pem
+gives 6 'certificate is refused.*CONSENS_TOKEN' consens get web/k --endpoints "${urls[0]}"
 
 # ---- the status needs the same rights on etcd's port
 root token add watcher --monitor >watcher.token
@@ -132,6 +133,7 @@ gives 6 'none.*--token-file or CONSENS_TOKEN' consens get web/k --token-file non
 gives 6 'none.*--ca or CONSENS_CA' with web consens get web/k --ca none
 gives 6 'unknown, revoked.*--token-file or CONSENS_TOKEN' with unknown consens put web/k 1
 gives 6 'HTTPS only' with browser consens get web/k
+gives 0 created with browser consens put web/by-https 1 --endpoints "${urls[0]}" --ca ca.pem
 gives 6 'token belongs to another cluster.*--ca or CONSENS_CA' with foreign consens get web/k
 gives 6 'token belongs to another cluster' with foreign consens get web/k --endpoints "${urls[0]}"
 gives 6 'server keys in the CA file' with web consens get web/k --ca other/ca.pem

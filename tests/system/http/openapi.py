@@ -166,6 +166,8 @@ def check_pages():
     for page in "live ready status members metrics version limits callers whoami snapshot openapi.json ui/".split():
         check(200, "GET", "/-/" + page)
     check(200, "POST", "/-/brake", "", {"caller": "nobody", "rate": 1, "seconds": 1})
+    check(200, "POST", "/-/call", "", b"\x92\x01\xa5ready")
+    check(412, "POST", "/-/call", "?node=none", b"\x92\x01\xa5ready")
     check(302, "GET", "/-/ui")
     check(302, "GET", "/", "", None, {"Sec-Fetch-Mode": "navigate"})
     check(200, "POST", "/-/leader", "?to=" + json.load(send("GET", "/-/status"))["leader"])

@@ -90,6 +90,7 @@ routes=(
     'admin 412 POST /-/tokens/new {}'
     'admin 200 DELETE /-/tokens/new'
     'admin 404 DELETE /-/tokens/new'
+    $'any 200 POST /-/call \x92\x01\xa6whoami'
     'any 200 GET /-/whoami'
     'any 200 GET /-/version'
     'any 200 GET /-/limits'
@@ -124,7 +125,7 @@ walk() {
 
 pages=$(as_root "$node/-/nothing" | sed 's/.*it has//' | grep -o '/-/[a-z]*' | sort -u)
 is "the table has every page that the node lists" "$pages" \
-    "$(printf '%s\n' "${routes[@]}" | grep -v nothing | grep -o '/-/[a-z]*' | sort -u)"
+    "$(printf '%s\n' "${routes[@]}" | grep -av nothing | grep -ao '/-/[a-z]*' | sort -u)"
 
 revision=$(field 0 revision)
 walk stranger-without '' 401 'read write monitor admin any'

@@ -62,12 +62,8 @@ is '... or that of the socket' http://10.79.0.4:2379 "$(members 10.79.0.4:2379 -
 like '... also over gRPC' 'http://(localhost|127.0.0.1):12379' "$(etcdctl --endpoints localhost:12379 member list)"
 is '... and in /-/members' 'http://10.79.0.4:3000 tcp://10.79.0.4:23000' \
     "$(curl -s -m 10 10.79.0.4:3000/-/members | urls 'url|client')"
-like 'the refusal of a mapped port names the settings' 'http-advertise and client-advertise' \
-    "$(cs put k v --endpoints http://localhost:8080)"
-# A command tries until its timeout, and on a busy machine no node may respond within a short one.
-notices() { cs put k v --endpoints "$1" --timeout 1s | grep -q 'another cluster'; }
-until_true 30 notices http://localhost:3000
-is 'another cluster on the listen port is noticed' 0 $?
+is 'without advertised ports, a command uses the URL itself' created "$(cs put mapped v --endpoints http://localhost:8080)"
+is '... also if another cluster is on the listen port' updated "$(cs put mapped v --endpoints http://localhost:3000)"
 
 kill_nine 4
 run_node 4 CONSENS_INSECURE=1 CONSENS_HTTP_ADVERTISE=kv.example:8080 CONSENS_CLIENT_ADVERTISE=tcp://localhost:28080
@@ -77,9 +73,8 @@ is '... also past another cluster' updated "$(cs put k v --endpoints http://loca
 is 'a browser may use an advertised host' '200 403' \
     "$(for host in kv other; do code localhost:8080/k -H "Host: $host.example" -H 'Sec-Fetch-Site: none' && echo; done | xargs)"
 map "${single[@]}" 127.0.0.1:28080=10.79.0.5:23000
-until_true 30 notices http://localhost:8080
-is 'another cluster on the advertised port is noticed' 0 $?
-is '... and has got no write' 404 "$(code 10.79.0.5:3000/k)"
+is '... or on the advertised port' updated "$(cs put k v --endpoints http://localhost:8080)"
+is 'which has got no write' '404 404' "$(code 10.79.0.5:3000/k) $(code 10.79.0.5:3000/mapped)"
 kill_nine 4
 kill_nine 5
 

@@ -92,6 +92,11 @@ bool inproc_take(struct inproc *inproc,
     return true;
 }
 
+struct cs_view inproc_packed(const struct inproc *)
+{
+    return view_of(nullptr, 0);
+}
+
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
     (void)inproc;
