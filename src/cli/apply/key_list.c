@@ -41,8 +41,8 @@ void key_list_sort(struct key_list *list)
 void key_list_fini(struct key_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
-        free((void *)(uintptr_t)list->items[i]
-                 .key.data); // NOLINT(performance-no-int-to-ptr)
+        // NOLINTNEXTLINE(performance-no-int-to-ptr): the list owns the bytes of the view
+        free((void *)(uintptr_t)list->items[i].key.data);
     }
     free(list->items);
     *list = (struct key_list){0};

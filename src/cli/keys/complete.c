@@ -45,7 +45,7 @@ static bool is_key_option(const struct remote *remote)
     return is_mark(remote->values[OPTION_AFTER]) || is_mark(remote->values[OPTION_END]) ||
            is_mark(remote->values[OPTION_OWNER]) ||
            is_mark(remote->values[OPTION_OWNED_BY]) || has_mark(&remote->rights.read) ||
-           has_mark(&remote->rights.write);
+           has_mark(&remote->rights.write) || is_mark(remote->apply.source);
 }
 
 /* False for a key with control characters, one that the command would take for an option, and one

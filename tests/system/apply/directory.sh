@@ -106,6 +106,7 @@ rm conf/..bad && truncate -s 2M conf/bad
 refused 'a huge file' 2 'larger than any value' app/ conf
 rm conf/bad
 # Root reads any file, unless it gives up its capabilities.
+# shellcheck disable=SC2317 # run() calls it
 ((EUID != 0)) || consens() { setpriv --bounding-set=-all --inh-caps=-all "$consens" "$@"; }
 for change in '0 conf/keep' '0 conf/a' '444 conf/a'; do
     chmod "${change% *}" "${change#* }"

@@ -10,9 +10,13 @@ run() {
     echo "$? ${out//$'\n'/|}"
 }
 
-revision() { consens ls --count --json "${1:-}" | jq .revision; }
+revision() { consens ls --count --json | jq .revision; }
 # Runs the last line of the messages.
-follow() { eval "$(tail -n 1 "$work/err")" 2>"$work/err"; }
+follow() {
+    local line
+    line=$(tail -n 1 "$work/err")
+    eval "$line" 2>"$work/err"
+}
 
 # refused WHAT CODE PATTERN ARGUMENT...: `apply --yes` exits with CODE, says PATTERN, and writes nothing.
 refused() {

@@ -13,6 +13,7 @@ consens token add prod --write prod/ --read pay/ --config consens.cfg >prod.toke
 CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000)) CONSENS_TOKEN=$(<pay.token)
 export CONSENS_ENDPOINTS CONSENS_TOKEN
 
+# shellcheck disable=SC2016 # the fences of Markdown
 example=$(sed -n '/^```console$/,/^```$/{/^```/!p}' "$here/../../config/docs/apply.md")
 is 'the example' "$(grep -v '^\$ ' <<<"$example")" \
     "$(sed -n 's/^\$ //p' <<<"$example" | bash 2>&1 | sed 's/ --endpoints [^ ]*//')"

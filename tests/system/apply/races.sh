@@ -4,7 +4,8 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/apply/lib_apply.sh
 . "$here/apply/lib_apply.sh"
-one_node
+etcd=127.0.0.1:$(/usr/bin/python3 -S "$here/ports.py" $$ 1)
+one_node "CONSENS_ETCD=$etcd"
 files conf a=1 b=1 c=1
 # Makes a the only difference, and previews that.
 prepare() {
@@ -22,7 +23,9 @@ for change in "${changes[@]}"; do
 done
 refused 'a revision of the future' 2 'Preview the change again' app/ conf --if-revision 99999
 prepare && consens put app/beat 1 --ttl 1h --quiet
-like 'a key with a TTL may change' '^0 .*1 updated' "$(run app/ conf --if-revision "$previewed" --yes)"
+curl -sS "$etcd/v3/lease/grant" -d '{"ID": 7, "TTL": 3600}' >out
+curl -sS "$etcd/v3/kv/put" -d '{"key": "'"$(printf app/leased | base64)"'", "value": "MQ==", "lease": 7}' >out
+like 'keys with a TTL or a lease may appear, and stay' '^0 .*1 updated, 0 deleted' "$(run app/ conf --if-revision "$previewed" --yes)"
 
 # ---- another prefix
 like '--from copies the permanent keys' '^0 create prod/a\|create prod/b\|create prod/c\|3 created' "$(run prod/ --from app/ --yes)"
@@ -48,7 +51,7 @@ relayed() {
     echo "$(CONSENS_DISCOVERY=off run app/ conf --yes --endpoints "tcp://127.0.0.1:$relay_port" "${@:4}" | cut -c1) $(consens get app/a)"
     rm -f plan
 }
-consens del app/beat --quiet
+{ consens del app/beat && consens del app/leased; } >out
 for change in "${changes[@]:1}"; do
     for moment in undo txn; do
         prepare
