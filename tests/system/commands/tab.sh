@@ -68,7 +68,7 @@ is 'no shell has run a key or the line' '' "$(find . -name ran)"
 
 offers() { printf '%s\0%s' "$1" "${2-}" | consens completion fish keys 2>/dev/null | paste -sd ' '; }
 for command in get put del incr touch add clear ls watch apply sync env edit lock history erase export rollback \
-    'put k v --owner' 'ls --owned-by' 'clear a --end' 'token add t --read' 'token add t --write'; do
+    'apply a/ --from' 'put k v --owner' 'ls --owned-by' 'clear a --end' 'token add t --read' 'token add t --write'; do
     is "$command takes a key" 'app/color app/db/' "$(offers "consens $command app/")"
 done
 is 'no name is offered that fish would expand, or the command take for an option' '=ls app/ line/ many/ odd/' \
