@@ -308,6 +308,8 @@ static const struct flag flags[] = {
      FLAG_CUSTOM, 0, 0, 0, read_prefix},
     {"preload", NULL, "write every key once before the start",
      SWITCH(must_preload), 0, 0, NULL},
+    {"idempotency-keys", NULL, "send each write with a new Idempotency-Key, HTTP only",
+     SWITCH(has_idempotency_keys), 0, 0, NULL},
     {"seed", "N", "seed for keys, values, mix and faults [random, printed]",
      U64(seed), 0, UINT64_MAX, NULL},
     {"check", NULL, "record the history; exit 1 unless it is linearizable",
@@ -486,6 +488,9 @@ static const char *find_conflict(const struct parser *parser)
     if (plan->endpoint_count > 0 &&
         uses_http != (parser->endpoint_protocol == PLAN_HTTP)) {
         return "the endpoints do not speak that --protocol";
+    }
+    if (plan->has_idempotency_keys && plan->protocol != PLAN_HTTP) {
+        return "--idempotency-keys requires --protocol http";
     }
     if (plan->local_nodes > 0 && plan->protocol >= PLAN_ETCD) {
         return "--local starts nodes without etcd's API";

@@ -93,7 +93,8 @@ struct plan {
     bool has_prefix;                // the user chose it
     double zipf_exponent;           // 0: uniform
     uint64_t seed;
-    bool must_preload; // every key is written once before the start
+    bool must_preload;         // every key is written once before the start
+    bool has_idempotency_keys; // HTTP: each write has a new one
 
     bool must_check;
     const char *history_path; // NULL: a temporary file

@@ -41,6 +41,7 @@ TAILED = (OURS, BASE, "etcd", TWIN)
 PLACES = {"leader": "at the leader", "follower": "at a follower"}
 IDLE_AFTER_S, IDLE_S = 3, 50  # heartbeats slow down first; consens saves its times every 50 s
 IDLE_START_S = 9  # consens writes once more 10 s after its start, which must not count as a daily cost
+RETRIES_S = 330  # an idempotency key lives for 300 s
 NEIGHBOR_SECONDS = 8  # of a heavy load, at most
 QUIET = {"ETCD_LOG_LEVEL": "error"}  # at full load, etcd would spend time on a warning for each slow request
 WALKS = 3  # through all changes of members, per run
@@ -540,6 +541,17 @@ def history(bench: Bench) -> None:
             bench.add("history", system, **measure_restart(node))
 
 
+def retries(bench: Bench) -> None:
+    """10,000 puts a second, each with a new idempotency key, for longer than the nodes keep their responses."""
+    memory = {"CONSENS_LIMITS_MEMORY": "2457M"}  # three fifths of a budget of 4 GiB
+    with Consens(bench.builds[OURS], 3, False, **memory) as cluster:
+        outcome = generate(cluster, replace(HTTP_PUT, clients=240), RETRIES_S, "--idempotency-keys", "--rate", 10_000)
+        figures = bench.read("retries", OURS, outcome)
+        bench.add("retries", OURS, rate=figures["rate"], p99_ms=figures["p99_ms"], failed=outcome.report["failed"],
+                  peak_mb=max(map(cluster.peak_mb, cluster.nodes)),
+                  snapshots=cluster.count_snapshots(cluster.leader))
+
+
 def cost(bench: Bench) -> None:
     """Among 100 million possible keys, nearly every put creates one."""
     def turn(system: str) -> Figures:
@@ -707,5 +719,5 @@ def stops(bench: Bench) -> None:
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
     noise, lone, followers, zones, trips, syncs, mixed, idle, puts, requests, library, watches, large, million,
-    failover, members, secure, etcd, tls, threads, scale, cost, history, overload, neighbors, gray,
+    failover, members, secure, etcd, tls, threads, scale, cost, history, retries, overload, neighbors, gray,
     tails, gigabyte, watchers, disks, half, stops)}

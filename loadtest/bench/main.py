@@ -83,6 +83,8 @@ def read_gray_plan() -> Plan:
 def find_obstacle(group: str) -> Optional[str]:
     if group == "gray" and os.geteuid() != 0:
         return "needs root, for network namespaces, firewall rules and mounts"
+    if group == "retries" and not os.environ.get("ROWS"):
+        return "takes six minutes, and runs with ROWS=retries"
     if group == "stops" and not has_room_for_bulk():
         return f"needs {BULK_ROOM_BYTES >> 30} GiB free in {MEMORY}"
     if group in ("tls", "threads") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):

@@ -210,6 +210,12 @@ TABLES: tuple[Table, ...] = (
         Row("Stop, seconds", "history.stop_s", at_most=90),  # systemd's default limits
         Row("Start, seconds", "history.start_s", at_most=90),
         Row("Revisions kept across the restart, %", "history.kept_percent", at_least=99))),
+    Table("Idempotency keys with a budget of 4 GiB", "retries", (OURS,), has_ratios=False, is_published=False, rows=(
+        Row("HTTP puts/s, of 10,000 offered", "retries.rate", at_least=9900),
+        Row("p99, ms", "retries.p99_ms"),
+        Count("Requests that failed", "retries.failed", at_most=0),
+        Row("Peak memory of a node, MB", "retries.peak_mb", at_most=4295),
+        Row("Snapshots of the leader", "retries.snapshots"))),
     Table("A secure cluster", "secure", (OURS, "plain"), first_head="secure", has_values=False, rows=(
         Row("Batched puts/s", "secure_put.rate"),
         Row("HTTP gets/s, 64 connections", "secure_http_get.rate"))),

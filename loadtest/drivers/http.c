@@ -6,7 +6,9 @@
 #include "loadtest/drivers/http.h"
 
 #include "base/check.h"
+#include "base/entropy.h"
 #include "base/extremes.h"
+#include "loadtest/chance.h"
 #include "loadtest/drivers/tls.h"
 #include "loadtest/now.h"
 
@@ -42,6 +44,7 @@ struct http {
     struct address addresses[PLAN_ENDPOINTS_MAX];
     struct connection *connections; // by client
     int epoll;
+    struct chance keys; // not from the seed: a second run would only get replays
     char authorization[TOKEN_TEXT_BYTES + 32]; // a header line, or ""
 };
 
@@ -61,6 +64,7 @@ static void *http_open(const struct driver_setup *setup)
     struct http *http = calloc(1, sizeof *http);
     CHECK(http != NULL);
     http->setup = *setup;
+    http->keys = chance_from(entropy_draw_u64());
     CHECK(plan->endpoint_count > 0);
     http->codec = plan->protocol == PLAN_ETCD ? &http_etcd : &http_consens;
     http->connections = calloc(setup->client_count, sizeof *http->connections);
@@ -172,6 +176,18 @@ static void insert_header(struct cs_buffer *request, struct cs_view line)
     memcpy(request->data + at, line.data, line.bytes);
 }
 
+/* The key has the form of a UUID. */
+static void add_idempotency_key(struct http *http, struct cs_buffer *request)
+{
+    char line[64];
+    const unsigned long long high = chance_draw(&http->keys);
+    const unsigned long long low = chance_draw(&http->keys);
+    (void)snprintf(line, sizeof line,
+                   "Idempotency-Key: %08llx-%04llx-%04llx-%04llx-%012llx\r\n", high >> 32,
+                   high >> 16 & 0xffff, high & 0xffff, low >> 48, low & 0xffffffffffff);
+    insert_header(request, view_of_text(line));
+}
+
 static void http_start(void *state, uint32_t client)
 {
     struct http *http = state;
@@ -185,6 +201,11 @@ static void http_start(void *state, uint32_t client)
         &connection->out, http->setup.clients[client].operations,
         http->setup.plan->prefix,
         http->setup.plan->endpoints[connection->endpoint].authority);
+    const enum operation_kind kind = http->setup.clients[client].operations->kind;
+    if (http->setup.plan->has_idempotency_keys && kind != OPERATION_GET &&
+        kind != OPERATION_LOCAL) {
+        add_idempotency_key(http, &connection->out);
+    }
     if (http->authorization[0] != '\0') {
         insert_header(&connection->out, view_of_text(http->authorization));
     }
