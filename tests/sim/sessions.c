@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/limits/resources.h"
 
 enum {
     OPEN_PERMILLE = 500,  // of the acts of a client that has no session
@@ -423,6 +424,22 @@ static void judge_in_session(struct world *world,
     }
 }
 
+/* X9: a full table refuses only new keys. */
+static void judge_refused_retry(struct world *world,
+                                const struct node *node,
+                                const struct sim_operation *operation,
+                                const struct response *reply)
+{
+    const char *table = limit_count_refusal(RESOURCE_IDEMPOTENCY);
+    const struct sim_operation *first = &world->history.operations[operation->first];
+    if (operation->status == CS_OVERLOADED && first->is_told &&
+        first->told_at < operation->invoked && view_is_text(reply->detail, table)) {
+        report_fail(world, "X9", node, 0, NO_BALLOT,
+                    "a full table refuses the retry of #%u, which has its response",
+                    operation->first);
+    }
+}
+
 void sessions_judge_answer(struct world *world,
                            struct node *node,
                            struct sim_operation *operation,
@@ -445,6 +462,7 @@ void sessions_judge_answer(struct world *world,
     }
     world->history.operations[operation->first].open_attempts -=
         operation->status != CS_UNKNOWN;
+    judge_refused_retry(world, node, operation, reply);
     // What waits for its condition may be tried again after a refusal.
     bool is_kept =
         is_result(operation->status) &&

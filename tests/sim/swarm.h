@@ -98,6 +98,7 @@ struct swarm {
     uint32_t session_permille; // of clients that write in sessions
     uint64_t sessions_max;     // of the state machine
     uint64_t session_idle_ms;
+    uint64_t responses_limit_bytes; // 0: the table of idempotency keys never fills
     uint32_t watcher_count;
     bool has_tokens;
     bool has_etcd;

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "engine/kv/records/load.h"
 #include "engine/kv/records/save.h"
+#include "engine/kv/response_limit.h"
 #include "protocol/wire/branches.h"
 #include "protocol/wire/slot_key.h"
 #include "unit/support/nodes.h"
@@ -135,7 +136,7 @@ static void at_the_first_level_a_slot_key_is_a_key_like_any(void **state)
                      CS_OVERLOADED);
     assert_int_equal(apply(kv, increment(slot_key(1, 0, 4))).result.status,
                      CS_OVERLOADED);
-    kv_raise_level(kv, LEVEL_OWN);
+    kv_raise_level(kv, LEVEL_BASE);
     assert_int_equal(apply(kv, increment(view_of_text("user"))).result.version, 4);
     kv_destroy(&kv);
 }
@@ -153,9 +154,9 @@ static struct kv *copy_state(struct kv *kv)
     return copy;
 }
 
-static void large_results_of_many_clients_make_room_for_newer_ones(void **state)
+static void below_level_7_large_results_make_room_for_newer_ones(void **state)
 {
-    struct kv *kv = new_state(LEVEL_OWN);
+    struct kv *kv = new_state(LEVEL_BASE);
     (void)state;
     (void)apply(kv, increment(slot_key(0, 0, 1)));
     for (uint64_t client = 1; client <= FILL_COUNT; client++) {
@@ -181,6 +182,35 @@ static void large_results_of_many_clients_make_room_for_newer_ones(void **state)
     kv_destroy(&kv);
 }
 
+static void from_level_7_on_no_result_is_dropped_early(void **state)
+{
+    struct kv *kv = new_state(LEVEL_FAIR_RESPONSES);
+    (void)state;
+    for (uint64_t client = 1; client <= FILL_COUNT; client++) {
+        (void)apply(kv, large_refusal(slot_key(client, 0, 1)));
+    }
+    assert_int_equal(apply(kv, large_refusal(slot_key(0, 0, 1))).result.status,
+                     CS_OVERLOADED);
+    struct response first = apply(kv, large_refusal(slot_key(1, 0, 1)));
+    assert_true(first.is_replay &&
+                first.results.bytes > (size_t)CONDITIONS * VALUE_BYTES);
+    kv_destroy(&kv);
+}
+
+static void below_level_7_a_table_refuses_at_exactly_64_mib(void **state)
+{
+    struct kv *kv = new_state(LEVEL_BASE);
+    (void)state;
+    for (uint32_t i = 0; i < FILL_COUNT; i++) {
+        const bool is_full = kv_idempotency_bytes(kv) >= LIMIT_ONCE_BYTES;
+        assert_int_equal(apply(kv, large_refusal(view_of(&i, sizeof i))).result.status,
+                         is_full ? CS_OVERLOADED : CS_PRECONDITION);
+    }
+    assert_true(kv_idempotency_bytes(kv) >= LIMIT_ONCE_BYTES);
+    assert_int_equal(response_limit_choose(kv, UINT32_MAX), 0);
+    kv_destroy(&kv);
+}
+
 static void a_full_table_asks_for_the_slot_that_empties_it(void **state)
 {
     struct kv *kv = new_state(LEVEL_OWN);
@@ -190,10 +220,10 @@ static void a_full_table_asks_for_the_slot_that_empties_it(void **state)
     for (uint32_t i = 0; i < FILL_COUNT; i++) {
         (void)apply(kv, large_refusal(view_of(&i, sizeof i)));
     }
-    assert_true(kv_is_idempotency_nearly_full(kv));
+    assert_true(response_limit_survey(kv).is_nearly_full);
     assert_in_range(kv_next_deadline(kv), LIMIT_ONCE_MS, LIMIT_ONCE_MS + 1000);
     kv_expire(kv, kv_next_deadline(kv));
-    assert_false(kv_is_idempotency_nearly_full(kv));
+    assert_false(response_limit_survey(kv).is_nearly_full);
     assert_int_equal(kv_next_deadline(kv), UINT64_MAX);
     kv_destroy(&kv);
 }
@@ -237,7 +267,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slot_keeps_only_its_last_answer),
         cmocka_unit_test(at_the_first_level_a_slot_key_is_a_key_like_any),
-        cmocka_unit_test(large_results_of_many_clients_make_room_for_newer_ones),
+        cmocka_unit_test(below_level_7_large_results_make_room_for_newer_ones),
+        cmocka_unit_test(from_level_7_on_no_result_is_dropped_early),
+        cmocka_unit_test(below_level_7_a_table_refuses_at_exactly_64_mib),
         cmocka_unit_test(a_full_table_asks_for_the_slot_that_empties_it),
         cmocka_unit_test(a_table_that_users_have_filled_says_so_and_serves_libconsens),
     };

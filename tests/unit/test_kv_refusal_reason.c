@@ -84,7 +84,8 @@ static void a_saved_answer_keeps_its_course(void **state)
     struct kv *loaded = txn_rig_new(LEVEL_STORED_COURSE);
     struct cs_buffer record = {0};
     (void)txn_rig_apply(saved, json, "once");
-    idempotency_save(&saved->idempotency, &record);
+    idempotency_save_begin(&saved->idempotency, &record);
+    assert_true(idempotency_save_next(&saved->idempotency));
     assert_true(idempotency_load(&loaded->idempotency,
                                  view_of(record.data + STATE_RECORD_HEAD_BYTES,
                                          record.bytes - STATE_RECORD_HEAD_BYTES)));

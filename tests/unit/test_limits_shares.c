@@ -55,11 +55,30 @@ static void leaks_leave_room_for_other_connections_users_and_addresses(void **st
     shares[LAST] = take_all("b", 1, 1 + LAST);
     assert_true(shares[1].amount > 100 && shares[MANY - 1].amount == 0);
     assert_true(shares[MANY].amount > 100 && shares[LAST - 1].amount == 0);
-    assert_true(shares[LAST].amount > 100);
+    assert_true(shares[LAST].amount > 50);
     assert_true(share_weight(&shares[0]) > share_weight(&shares[1]));
     assert_true(share_weight(&shares[1]) > share_weight(&shares[MANY]));
     assert_true(share_weight(&shares[MANY]) > share_weight(&shares[LAST]));
     for (uint32_t i = 0; i <= LAST; i++) {
+        limit_return(&shares[i]);
+    }
+}
+
+static void a_team_with_many_addresses_and_children_leaves_room(void **state)
+{
+    (void)state;
+    enum { MANY = 100 };
+    struct share shares[MANY + 1];
+    for (uint32_t i = 0; i < MANY; i++) {
+        char name[16];
+        (void)snprintf(name, sizeof name, "pay/%u", i);
+        shares[i] =
+            take_all(name, caller_user_of(view_of_text(i > 0 ? name : "pay")), 1 + i);
+    }
+    shares[MANY] = take_all("b", caller_user_of(view_of_text("payroll")), 1 + MANY);
+    assert_true(shares[1].amount > 100 && shares[MANY - 1].amount == 0);
+    assert_true(shares[MANY].amount > 50);
+    for (uint32_t i = 0; i <= MANY; i++) {
         limit_return(&shares[i]);
     }
 }
@@ -77,7 +96,9 @@ static void no_address_is_charged_for_another(void **state)
         shares[i] = limit_hold(&claim);
     }
     for (uint64_t i = 0; i < MANY; i++) {
-        assert_int_equal(share_weight(&shares[i]), SHARE_LEVELS * (1 + i));
+        assert_int_equal(share_holdings(&shares[i]).address, 1 + i);
+        assert_true(i == MANY - 1 ||
+                    share_weight(&shares[i]) < share_weight(&shares[i + 1]));
         limit_return(&shares[i]);
     }
 }
@@ -137,6 +158,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_caller_alone_gets_all_but_the_reserve),
         cmocka_unit_test(leaks_leave_room_for_other_connections_users_and_addresses),
+        cmocka_unit_test(a_team_with_many_addresses_and_children_leaves_room),
         cmocka_unit_test(no_address_is_charged_for_another),
         cmocka_unit_test(a_connection_passes_to_its_last_user_until_it_closes),
         cmocka_unit_test(a_refusal_holds_nothing_and_counts_once),

@@ -77,7 +77,7 @@ static const struct resource_row {
     [RESOURCE_POSTPONED] = {"postponed_requests", OF_OWNER, USUAL, NEWCOMER, ""},
     [RESOURCE_BACKUPS] = {"backups", LIMIT_BACKUPS, NONE, NEWCOMER,
         "$n is already sending $c backups: try again later, or use another node"},
-    [RESOURCE_HTTP_REQUESTS] = {"http_requests", OF_OWNER, NONE, NEWCOMER,
+    [RESOURCE_HTTP_REQUESTS] = {"http_requests", OF_OWNER, WHOLE, NEWCOMER,
         "$n is already serving $c request$s: try again, use another node, or raise "
         "server/http/threads"},
     [RESOURCE_REQUESTS] = {"requests", OF_OWNER, NONE, NEWCOMER,
@@ -86,9 +86,9 @@ static const struct resource_row {
         "this node has no memory for another large request: retry later, or raise its "
         "memory and server/limits/memory"},
     [RESOURCE_IDEMPOTENCY] = {"idempotency_keys", OF_OWNER, NONE, NEWCOMER,
-        "the table of idempotency keys is full, so this write was not applied. Each "
-        "response is stored for 5 minutes: retry later, and use idempotency keys for "
-        "fewer writes"},
+        "this user's share of the table of idempotency keys is full, so this write was "
+        "not applied. Each response is stored for 5 minutes: retry later, and use "
+        "idempotency keys for fewer writes"},
     [RESOURCE_AUDIT_LOG] = {"audit_log", OF_OWNER, NONE, NEWCOMER,
         "writes arrive faster than this node can write its audit log. Nothing was "
         "applied; retry later"},
@@ -134,7 +134,8 @@ static bool fits(struct holdings held, uint64_t room, uint64_t reserve)
     const uint64_t third = reserve / SHARE_LEVELS;
     const uint64_t kept = smaller(TIMES_FREE * held.address, third) +
                           smaller(TIMES_FREE * held.user, third) +
-                          smaller(TIMES_FREE * held.connection, third);
+                          smaller(TIMES_FREE * held.connection, third) +
+                          smaller(TIMES_FREE * held.elsewhere, third / 2);
     return room > kept;
 }
 

@@ -9,7 +9,8 @@
  * address, a user at that address, and a connection must each leave free twice as much as they
  * hold, up to a third of the reserve. So a connection that is alone gets everything but the
  * reserve. Another connection of its user then finds a third of the reserve, another user two
- * thirds, and another address all of it.
+ * thirds, and another address all of it. A user's holdings at other addresses count in the same
+ * way, up to a sixth. So with any number of addresses it leaves that much to the other users.
  *
  * Thread: any.
  */

@@ -7,19 +7,28 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/digest.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
-enum { DEPTH = 1 + SHARE_LEVELS, CHAINS = 1 << 16 };
+enum {
+    DEPTH = 1 + SHARE_LEVELS,
+    USER_LEVEL = 2,
+    EVERYWHERE = DEPTH, // the index of one more id: the user's at all addresses; 0: none
+    IDS,
+    CHAINS = 1 << 16,
+};
 
 /* A node of a tree: a kind's total, its addresses, their users, and their connections. */
 struct share_counter {
     uint64_t id;
     uint64_t held;
     struct share_counter *parent;
-    struct share_counter *next; // in its chain
+    struct share_counter *everywhere; // of a user: its sum over all addresses, or NULL
+    struct share_counter *next;       // in its chain
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -27,20 +36,28 @@ static struct share_counter *chains[CHAINS];
 // By descriptor. It spares a request the lock while its connection keeps its user.
 static _Atomic uint64_t assigned_users[LIMIT_OPEN_FILES];
 
-/* The id comes from the name, so a user gains no further share by logging in again. */
+/* The id comes from the name, so a user gains no further share by logging in again or by a child. */
 uint64_t caller_user_of(struct cs_view name)
 {
-    return name.bytes > 0 ? digest_64(name.data, name.bytes, 0) : 0;
+    if (name.bytes == 0) {
+        return 0;
+    }
+    const uint8_t *slash = memchr(name.data + 1, '/', name.bytes - 1);
+    return digest_64(name.data, slash != NULL ? (size_t)(slash - name.data) : name.bytes,
+                     0);
 }
 
 /* The counter of a connection must be found again under another user, so its id omits that. */
-static void find_ids(uint32_t kind, const struct caller_key *caller, uint64_t ids[DEPTH])
+static void find_ids(uint32_t kind, const struct caller_key *caller, uint64_t ids[IDS])
 {
     ids[0] = digest_64(&kind, sizeof kind, 0);
     ids[1] = digest_64(caller->address.data, caller->address.bytes, ids[0]);
     ids[2] = digest_64(&caller->user, sizeof caller->user, ids[1]);
     ids[3] = digest_64(&caller->connection, sizeof caller->connection,
                        kind == SHARE_CONNECTIONS ? ids[1] : ids[2]);
+    ids[EVERYWHERE] = caller->user != 0 && kind != SHARE_CONNECTIONS
+                          ? digest_64(&caller->user, sizeof caller->user, ~ids[0])
+                          : 0;
 }
 
 /* The link to that counter, or the end of its chain. */
@@ -53,30 +70,54 @@ static struct share_counter **find_link(uint64_t id)
     return link;
 }
 
-/* Changes a counter and its ancestors, and frees those that reach 0. A negated amount subtracts. */
+static uint64_t find_held(uint64_t id)
+{
+    const struct share_counter *counter = *find_link(id);
+    return counter != NULL ? counter->held : 0;
+}
+
+/* Frees a counter that reaches 0. A negated amount subtracts. */
+static void add_to_one(struct share_counter *counter, uint64_t change)
+{
+    counter->held += change;
+    if (counter->held == 0) {
+        *find_link(counter->id) = counter->next;
+        free(counter);
+    }
+}
+
+/* The same for a counter and all that include it. */
 static void add(struct share_counter *counter, uint64_t change)
 {
     while (counter != NULL && change != 0) {
         struct share_counter *parent = counter->parent;
-        counter->held += change;
-        if (counter->held == 0) {
-            *find_link(counter->id) = counter->next;
-            free(counter);
+        if (counter->everywhere != NULL) {
+            add_to_one(counter->everywhere, change);
         }
+        add_to_one(counter, change);
         counter = parent;
     }
 }
 
+static struct share_counter *open_counter(uint64_t id)
+{
+    struct share_counter **link = find_link(id);
+    if (*link == NULL) {
+        *link = alloc_zeroed(1, sizeof **link);
+        (*link)->id = id;
+    }
+    return *link;
+}
+
 /* Creates the missing counters, and returns the last. One with another parent moves here. */
-static struct share_counter *open_path(const uint64_t ids[DEPTH])
+static struct share_counter *open_path(const uint64_t ids[IDS])
 {
     struct share_counter *parent = NULL;
     for (int i = 0; i < DEPTH; i++) {
-        struct share_counter **link = find_link(ids[i]);
-        struct share_counter *counter =
-            *link != NULL ? *link : alloc_zeroed(1, sizeof **link);
-        *link = counter;
-        counter->id = ids[i];
+        struct share_counter *counter = open_counter(ids[i]);
+        if (i == USER_LEVEL && ids[EVERYWHERE] != 0) {
+            counter->everywhere = open_counter(ids[EVERYWHERE]);
+        }
         add(parent, counter->held);
         add(counter->parent, -counter->held);
         counter->parent = parent;
@@ -88,7 +129,7 @@ static struct share_counter *open_path(const uint64_t ids[DEPTH])
 /* Charges the amount to the connection, its user, its address and the total, until it closes. */
 struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount)
 {
-    uint64_t ids[DEPTH];
+    uint64_t ids[IDS];
     find_ids(kind, caller, ids);
     CHECK(amount > 0 && pthread_mutex_lock(&lock) == 0);
     const struct share share = {open_path(ids), amount, .kind = (uint16_t)kind};
@@ -125,7 +166,7 @@ void share_assign_connection(const struct caller_key *caller)
 {
     _Atomic uint64_t *assigned = &assigned_users[caller->connection % LIMIT_OPEN_FILES];
     if (*assigned != caller->user) {
-        uint64_t ids[DEPTH];
+        uint64_t ids[IDS];
         find_ids(SHARE_CONNECTIONS, caller, ids);
         CHECK(pthread_mutex_lock(&lock) == 0);
         if (*find_link(ids[DEPTH - 1]) != NULL) { // it may have closed since its request
@@ -136,32 +177,38 @@ void share_assign_connection(const struct caller_key *caller)
     }
 }
 
+static struct holdings holdings_from(const uint64_t held[IDS])
+{
+    return (struct holdings){held[0], held[1], held[USER_LEVEL], held[3],
+                             minus(held[EVERYWHERE], held[USER_LEVEL])};
+}
+
 /* Reads a caller's counts, by which resources.c admits it and `consens top` ranks it. */
 struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
 {
-    uint64_t ids[DEPTH];
-    uint64_t held[DEPTH];
+    uint64_t ids[IDS];
+    uint64_t held[IDS];
     find_ids(kind, caller, ids);
     CHECK(pthread_mutex_lock(&lock) == 0);
-    for (int i = 0; i < DEPTH; i++) {
-        const struct share_counter *counter = *find_link(ids[i]);
-        held[i] = counter != NULL ? counter->held : 0;
+    for (int i = 0; i < IDS; i++) {
+        held[i] = find_held(ids[i]);
     }
     CHECK(pthread_mutex_unlock(&lock) == 0);
-    return (struct holdings){held[0], held[1], held[2], held[3]};
+    return holdings_from(held);
 }
 
 /* The same counts for the holder of an existing share, to decide whether it must give that up. */
 struct holdings share_holdings(const struct share *share)
 {
-    uint64_t held[DEPTH] = {0};
+    uint64_t held[IDS] = {0};
     int level = DEPTH;
     CHECK(pthread_mutex_lock(&lock) == 0);
     for (const struct share_counter *at = share->counter; at != NULL; at = at->parent) {
         held[--level] = at->held;
+        held[EVERYWHERE] += at->everywhere != NULL ? at->everywhere->held : 0;
     }
     CHECK(pthread_mutex_unlock(&lock) == 0);
-    return (struct holdings){held[0], held[1], held[2], held[3]};
+    return holdings_from(held);
 }
 
 /*
@@ -171,6 +218,7 @@ struct holdings share_holdings(const struct share *share)
 uint64_t share_weight(const struct share *share)
 {
     const struct holdings held = share_holdings(share);
-    return share->kind == SHARE_CONNECTIONS ? SHARE_LEVELS * held.address
-                                            : held.address + held.user + held.connection;
+    return share->kind == SHARE_CONNECTIONS
+               ? SHARE_LEVELS * held.address
+               : held.address + held.user + held.connection + held.elsewhere;
 }

@@ -36,14 +36,18 @@ struct share { // one thing that a caller holds; all zero: nothing
     uint8_t use; // of that open file
 };
 
-struct holdings { // each includes the next
+struct holdings { // each of the first four includes the next
     uint64_t total;
     uint64_t address;
     uint64_t user;
     uint64_t connection;
+    uint64_t elsewhere; // by a verified user at other addresses; 0 for connections
 };
 
-/* A user is its name, so that all its logins, tokens and certificates count together. */
+/*
+ * A user is its name up to the first slash, so that all its logins, certificates, tokens and child
+ * tokens count together.
+ */
 uint64_t caller_user_of(struct cs_view name);
 
 /* For resources.c; others use limit_take() and limit_return(). */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/level.h"
+#include "engine/kv/response_limit.h"
 #include "engine/paxos/log_time.h"
 #include "engine/paxos/sync_times.h"
 #include "engine/replica/internal.h"
@@ -231,6 +232,26 @@ static void maybe_jump(struct replica *replica)
     }
 }
 
+/* ---- the capacity for stored responses (X9) ---- */
+
+/* Only one is in flight at a time, like an increase of the level. */
+static void maybe_log_capacity(struct replica *replica)
+{
+    if (!replica->view.can_propose || is_raising_level(replica) ||
+        kv_idempotency_bytes(replica->kv) == 0 || space_is_for_deletes(replica)) {
+        return;
+    }
+    const uint64_t own_bytes = replica->settings.responses_limit_bytes;
+    const uint64_t bytes = response_limit_choose(
+        replica->kv, own_bytes != 0 ? own_bytes : replica_state_limit(replica).bytes_max);
+    if (bytes != 0) {
+        struct cs_buffer payload = {0};
+        capacity_pack(&payload, bytes);
+        replica->levels.ballot = replica->view.promised;
+        replica->levels.proposed_slot = effects_propose(replica, &payload, 0);
+    }
+}
+
 /* ---- end of a turn ---- */
 
 /*
@@ -347,6 +368,7 @@ void replica_flush_writes(struct replica *replica)
         maybe_jump(replica);
         if (!must_jump(replica)) {
             maybe_raise_level(replica);
+            maybe_log_capacity(replica);
             if (!replica_awaits_level(replica)) {
                 propose_queue(replica);
             }

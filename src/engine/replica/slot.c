@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/records/save.h"
+#include "engine/kv/response_limit.h"
 
 void slot_begin(struct slot_run *run,
                 struct kv *kv,
@@ -11,11 +12,13 @@ void slot_begin(struct slot_run *run,
 {
     uint32_t level = 0;
     uint64_t revision = 0;
+    uint64_t capacity_bytes = 0;
     run->kv = kv; // the group is large, and needs no clearing
     run->time_ms = entry->time_ms;
     run->reader = (struct reader){0};
     run->left_count = run->group_count = run->applied_count = 0;
-    if (!level_unpack(payload, &level) && !jump_unpack(payload, &revision)) {
+    if (!level_unpack(payload, &level) && !jump_unpack(payload, &revision) &&
+        !capacity_unpack(payload, &capacity_bytes)) {
         (void)batch_open(payload, &run->reader, &run->left_count);
     }
     run->needed_level = level > LEVEL_OWN ? level : 0;
@@ -28,6 +31,9 @@ void slot_begin(struct slot_run *run,
             kv_jump_to(kv, revision);
         }
         kv_expire(kv, entry->time_ms);
+        if (capacity_bytes != 0) {
+            response_limit_apply(kv, capacity_bytes);
+        }
     }
 }
 

@@ -58,7 +58,8 @@ struct exchange { // one request
     bool is_running;      // the JSON call belongs to the current step
     bool is_unpooled;     // it counts in gateway.unpooled_count
     bool is_trusted;      // the node demands no credential, or has accepted this one
-    bool is_identifying;  // its call only asks for the user of the coming stream
+    bool is_identifying;  // its call only asks for the user, whose share it needs
+    bool has_planned_user;
     bool is_refused;
     struct refusal refusal;
     struct cs_buffer body;
@@ -356,6 +357,27 @@ static void *begin(void *state, const struct http_request *request)
     return exchange;
 }
 
+static bool is_identified(const struct json_call *json_call)
+{
+    uint64_t user = 0;
+    return json_call->has_ended || etcd_call_identify(json_call->call, &user);
+}
+
+// The server admits a stream or an overdue request by its user, so a call of the session asks for
+// that. If it fails, the request is anonymous, and meets the error itself. False: later.
+static bool identify(struct exchange *exchange, uint64_t *out_user)
+{
+    if (!exchange->is_identifying &&
+        exchange->caller.token.bytes + exchange->caller.client_name.bytes > 0) {
+        exchange->is_identifying = true;
+        (void)open_call(exchange, &exchange->session->pooled, 0);
+    }
+    if (exchange->is_running && run_until(exchange, is_identified)) {
+        (void)etcd_call_identify(exchange->json_call.call, out_user);
+    }
+    return !exchange->is_running;
+}
+
 static enum http_step plan(void *state, struct http_plan *out)
 {
     struct exchange *exchange = state;
@@ -366,6 +388,13 @@ static enum http_step plan(void *state, struct http_plan *out)
     if (exchange->target.page == PAGE_NONE && !exchange->is_running &&
         awaits_engine(exchange)) {
         return HTTP_STEP_LATER;
+    }
+    if (exchange->request->is_overdue && !exchange->has_planned_user) {
+        if (!identify(exchange, &out->user)) {
+            return HTTP_STEP_LATER;
+        }
+        exchange->is_identifying = false;
+        exchange->has_planned_user = true;
     }
     out->body_name = "request"; // Patroni sends one even with GET /version
     if (exchange->target.page != PAGE_NONE ||
@@ -500,27 +529,6 @@ static enum http_step serve_page(struct exchange *exchange)
 }
 
 // Ends the wait for the engine to name the user, against whose limits a stream counts.
-static bool is_identified(const struct json_call *json_call)
-{
-    uint64_t user = 0;
-    return json_call->has_ended || etcd_call_identify(json_call->call, &user);
-}
-
-// The server admits a stream before it has a link, so a call of the session asks for its user. If
-// that fails, the stream is anonymous, and meets the error itself. False: later.
-static bool identify(struct exchange *exchange, uint64_t *out_user)
-{
-    if (!exchange->is_identifying &&
-        exchange->caller.token.bytes + exchange->caller.client_name.bytes > 0) {
-        exchange->is_identifying = true;
-        (void)open_call(exchange, &exchange->session->pooled, 0);
-    }
-    if (exchange->is_running && run_until(exchange, is_identified)) {
-        (void)etcd_call_identify(exchange->json_call.call, out_user);
-    }
-    return !exchange->is_running;
-}
-
 static enum http_step serve(struct exchange *exchange)
 {
     const struct etcd_method *method = exchange->target.method;

@@ -118,8 +118,9 @@ static bool is_ordinary(const struct exchange *exchange)
         (accepted == NULL || *accepted != digest_credential(exchange))) {
         return false;
     }
-    return !request->is_stranger && request->has_whole_body && !exchange->is_refused &&
-           route_is_data(&exchange->route) && exchange->route.operation != OP_WATCH &&
+    return !request->is_stranger && !request->is_overdue && request->has_whole_body &&
+           !exchange->is_refused && route_is_data(&exchange->route) &&
+           exchange->route.operation != OP_WATCH &&
            exchange->options.request.wait_ms == 0;
 }
 

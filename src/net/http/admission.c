@@ -51,7 +51,7 @@ bool admission_enter(struct admission_queue *line, struct place *place, uint64_t
     return true;
 }
 
-/* Admits a long poll beyond the full pool if its caller holds few, so one cannot shut out all. */
+/* Admits a request beyond the full pool if its caller holds few, so one cannot shut out all. */
 bool admission_enter_reserve(struct admission_queue *line,
                              struct place *place,
                              struct limit_claim *claim)

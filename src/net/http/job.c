@@ -301,7 +301,7 @@ static enum job_outcome await_admission(struct job *job)
             return JOB_WAITS;
         }
         admission_leave(&job->place);
-        job->is_overdue = true;
+        job->request.is_overdue = true;
     }
     return go_to(job, begin_exchange);
 }
@@ -318,7 +318,7 @@ static bool enter_long_poll(struct job *job, uint64_t now_ms)
         job->share = limit_hold(&claim);
         return true;
     }
-    if (!job->is_overdue) {
+    if (!job->request.is_overdue) {
         return false;
     }
     (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
@@ -329,6 +329,25 @@ static bool enter_long_poll(struct job *job, uint64_t now_ms)
            admission_enter(line, &job->place, now_ms);
 }
 
+// One user's slow requests can occupy the whole pool. So users have a reserve, as for long polls.
+static bool enter_regular(struct job *job, uint64_t now_ms)
+{
+    struct admission_queue *line = &job->host->lines[SERVER_REGULAR];
+    if (job->plan.pool == HTTP_POOL_NONE || job->place.line != NULL ||
+        admission_enter(line, &job->place, now_ms)) {
+        return true;
+    }
+    struct limit_claim claim = {
+        RESOURCE_HTTP_REQUESTS,
+        .caller = {view_of_text(job->request.address), .user = job->plan.user}};
+    if (!job->request.is_overdue || job->plan.user == 0 ||
+        !admission_enter_reserve(line, &job->place, &claim)) {
+        return false;
+    }
+    job->share = limit_hold(&claim);
+    return true;
+}
+
 // Precedes the body, so that a refused request occupies no memory while its body trickles in.
 static enum job_outcome admit(struct job *job)
 {
@@ -336,12 +355,10 @@ static enum job_outcome admit(struct job *job)
     struct admission_queue *line =
         &job->host->lines[is_long_poll ? SERVER_LONG_POLLS : SERVER_REGULAR];
     uint64_t now_ms = clock_now_ms();
-    if (is_long_poll ? enter_long_poll(job, now_ms)
-                     : job->plan.pool == HTTP_POOL_NONE || job->place.line != NULL ||
-                           admission_enter(line, &job->place, now_ms)) {
+    if (is_long_poll ? enter_long_poll(job, now_ms) : enter_regular(job, now_ms)) {
         return begin_body(job);
     }
-    if (!job->is_overdue) {
+    if (!job->request.is_overdue) {
         // Planning it again costs less than keeping thousands of exchanges.
         job->handler->finish(job->exchange);
         job->exchange = NULL;

@@ -66,7 +66,6 @@ struct job {
     uint64_t sent_ms;       // of the last progress while the socket was full; or 0
     uint64_t probed_ms;     // when the first byte of the reply was sent as a probe; or 0
     uint64_t counted_bytes; // in the memory budget
-    bool is_overdue;        // it has waited for admission in vain
     bool is_replying;
     bool is_keep_alive;
     struct refusal refusal;     // the server's own

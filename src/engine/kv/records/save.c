@@ -6,7 +6,7 @@
  *
  * A renewal changes an item without a new revision, so it stores the number of the save in the
  * item. Saving an item in advance does the same. The leases are scanned before the items, by id,
- * and all use that mark.
+ * and all use that mark. The stored responses come before the leases, and keep their own place.
  */
 #include "engine/kv/records/save.h"
 
@@ -22,8 +22,8 @@ struct save {
     struct cs_buffer *out;
     struct author_numbers authors;
     uint64_t revision;          // at the start
-    struct cs_buffer kept;      // records of all but the items, made at the start
-    struct cs_view kept_left;   // the part of them that is not in `out` yet
+    struct cs_buffer kept;      // records made at the start, and then stored responses
+    size_t kept_at;             // those before this offset are in `out`
     struct cs_digest kept_sum;  // digests at the start, minus those in `out`
     struct cs_digest item_sum;  // likewise
     struct cs_digest lease_sum; // likewise
@@ -62,12 +62,11 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
         kv_record_put_words(&save->kept, KV_RECORD_LATER, mark, 2);
     }
     sessions_save(&kv->sessions, &save->kept);
-    idempotency_save(&kv->idempotency, &save->kept);
     if (kv->level >= LEVEL_FIRST) { // false only before any level, or in old logs
         deletions_save(&kv->deletions, &save->authors, &save->kept);
         kv_record_put_words(&save->kept, KV_RECORD_TXNS, &kv->deletions.forgotten, 1);
     }
-    save->kept_left = view_of_buffer(&save->kept);
+    idempotency_save_begin(&kv->idempotency, &save->kept);
     kv->save = save;
 }
 
@@ -127,11 +126,13 @@ void save_lease(const struct kv *kv, struct lease *lease)
 /* Appends one record and returns its size. */
 static size_t append_kept(struct save *save)
 {
-    struct cs_view rest = save->kept_left;
+    const struct cs_view left =
+        view_of(save->kept.data + save->kept_at, save->kept.bytes - save->kept_at);
+    struct cs_view rest = left;
     struct state_record record = {0};
     CHECK(state_record_take(&rest, &record));
-    size_t bytes = save->kept_left.bytes - rest.bytes;
-    buffer_append(save->out, save->kept_left.data, bytes);
+    size_t bytes = left.bytes - rest.bytes;
+    buffer_append(save->out, left.data, bytes);
     if (record.type == KV_RECORD_SESSION) {
         digest_subtract(&save->kept_sum, sessions_digest_record(record.fields));
     } else if (record.type == KV_RECORD_RESPONSE) {
@@ -140,7 +141,10 @@ static size_t append_kept(struct save *save)
         digest_subtract(&save->kept_sum, users_digest_record(record.fields));
         digest_subtract(&save->kept_sum, accounts_digest_record(record.fields));
     }
-    save->kept_left = rest;
+    save->kept_at += bytes;
+    if (rest.bytes == 0) {
+        save->kept_at = save->kept.bytes = 0;
+    }
     return bytes;
 }
 
@@ -176,7 +180,8 @@ enum kv_save_step kv_save_next(struct kv *kv, size_t bytes)
     struct save *save = kv->save;
     CHECK(save != NULL);
     size_t done_bytes = 0;
-    while (save->kept_left.bytes > 0 && done_bytes < bytes) {
+    while (done_bytes < bytes &&
+           (save->kept.bytes > 0 || idempotency_save_next(&kv->idempotency))) {
         done_bytes += append_kept(save);
     }
     struct lease *lease = NULL;
@@ -203,6 +208,7 @@ bool kv_is_saving(const struct kv *kv)
 void kv_save_abandon(struct kv *kv)
 {
     if (kv->save != NULL) {
+        idempotency_save_end(&kv->idempotency);
         buffer_fini(&kv->save->kept);
         free(kv->save);
         kv->save = NULL;

@@ -2,13 +2,13 @@
  * idempotency.h - the stored responses of requests with an idempotency key. A request that is
  * retried within LIMIT_ONCE_MS of log time, through any node, is applied only once.
  *
- * Each user (users.h) has its own keys (U5). Only the limits are shared.
+ * Each user (users.h) has its own keys (U5). From LEVEL_FAIR_RESPONSES on, the teams share a
+ * capacity that the leader logs, and the one that holds most is refused first (X9).
  *
  * Sessions (sessions.h) do the same more cheaply for clients that number their writes.
  *
- * From LEVEL_SLOT_KEYS on, the keys that libconsens generates (protocol/wire/slot_key.h) have a
- * separate limit and one entry for each call slot. They neither fill the users' table nor need it
- * (X6).
+ * From LEVEL_SLOT_KEYS on, the keys that libconsens generates (protocol/wire/slot_key.h) have one
+ * entry for each call slot, and count apart from their team's other keys (X6).
  *
  * Thread: engine only.
  */
@@ -16,16 +16,16 @@
 #define CONSENS_ENGINE_KV_STORE_IDEMPOTENCY_H
 
 #include "base/digest.h"
+#include "base/fair_table.h"
 #include "base/limits.h"
 #include "engine/kv/kv.h"
 
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 
-enum { IDEMPOTENCY_WARNING_BYTES = LIMIT_ONCE_BYTES - LIMIT_ONCE_BYTES / 10 };
-
 struct cells;
 struct entry;
+struct users;
 
 RB_HEAD(entry_tree, entry);
 TAILQ_HEAD(entry_queue, entry);
@@ -36,30 +36,48 @@ struct idempotency {
     struct entry_queue large; // likewise, only slot keys with large results
     uint64_t count;
     uint64_t bytes;
-    uint64_t slot_bytes;  // the part of `bytes` for slot keys
-    uint64_t large_bytes; // the part of that in `large`
-    struct cs_digest sum; // of the entries' digests
+    uint64_t slot_bytes;       // the part of `bytes` for slot keys
+    uint64_t large_bytes;      // the part of that in `large`
+    uint64_t capacity_bytes;   // as logged; until then LIMIT_ONCE_BYTES
+    struct fair_table holders; // of `bytes`
+    struct cs_digest sum;      // of the entries' digests
     struct cells *cells;
+    const struct users *users;
+    struct idempotency_save {
+        struct cs_buffer *out;
+        struct entry *next;     // the oldest entry that it lacks; NULL: it lacks none
+        uint64_t left_count;    // of those
+        uint64_t removed_count; // of those, the ones that are only in the queue
+        uint32_t number;
+    } save;
 };
 
 enum idempotency_verdict {
     IDEMPOTENCY_NEW = 1, // apply it, then call idempotency_store()
     IDEMPOTENCY_REPLAY,  // the first response, or CS_SESSION_STALE (X6)
     IDEMPOTENCY_DIFFERS, // the key was used for a different request
-    IDEMPOTENCY_FULL,    // the table is full: do not apply it
+    IDEMPOTENCY_FULL,    // its team may have no more: do not apply it
 };
 
-void idempotency_init(struct idempotency *table, struct cells *cells);
+void idempotency_init(struct idempotency *table,
+                      struct cells *cells,
+                      const struct users *users);
 void idempotency_fini(struct idempotency *table);
-void idempotency_expire(struct idempotency *table, uint64_t time_ms);
+/* From LEVEL_FAIR_RESPONSES on, one call takes a few ms at most, and may leave old entries. */
+void idempotency_expire(struct idempotency *table, uint32_t level, uint64_t time_ms);
 /* Redirects all pointers to a copy (compact.h). */
 void idempotency_relink(struct idempotency *table,
                         struct entry *old,
                         struct entry *moved);
 /* The log time at which entries should expire even without writes; UINT64_MAX: none. */
 uint64_t idempotency_next_deadline(const struct idempotency *table);
-/* The bytes of users' keys or of slot keys, whichever are closer to LIMIT_ONCE_BYTES. */
-uint64_t idempotency_fullest_bytes(const struct idempotency *table, uint32_t level);
+/* It stays until the next call, or until the table has become empty. */
+void idempotency_set_capacity(struct idempotency *table,
+                              uint64_t bytes,
+                              uint64_t time_ms);
+bool idempotency_is_nearly_full(const struct idempotency *table, uint32_t level);
+/* The team whose users' keys or slot keys take the most bytes. */
+uint64_t idempotency_find_largest(const struct idempotency *table, uint64_t *out_bytes);
 
 /* Views in the response are valid until the next call. */
 enum idempotency_verdict idempotency_find(const struct idempotency *table,
@@ -83,7 +101,15 @@ void idempotency_drop_reads(struct response *response, struct cs_buffer *storage
 
 /* ---- as records (record.h) --------------------------------------------------------- */
 
-void idempotency_save(const struct idempotency *table, struct cs_buffer *out);
+/*
+ * Starts appending the present entries to `out`, the oldest first. The table does not wait for
+ * idempotency_save_next(): it appends an entry that expires, and keeps one that is replaced.
+ */
+void idempotency_save_begin(struct idempotency *table, struct cs_buffer *out);
+/* Appends one entry. False: none was left. */
+bool idempotency_save_next(struct idempotency *table);
+/* Ends the save, whether or not it is complete. */
+void idempotency_save_end(struct idempotency *table);
 struct cs_digest idempotency_digest_record(struct cs_view fields);
 /* Adds an entry as the newest. False: the record is damaged. */
 bool idempotency_load(struct idempotency *table, struct cs_view fields);

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/tree.h"
 #include "engine/kv/records/record.h"
+#include "engine/kv/store/teams.h"
 
 #include <stdlib.h>
 
@@ -40,6 +41,7 @@ struct holder { // a user that has sessions
     RB_ENTRY(holder) links;
     struct session_queue used; // by last use, the oldest first
     uint64_t user;
+    uint64_t team;
     uint64_t count;
 };
 
@@ -71,17 +73,27 @@ static struct holder *find_holder(struct sessions *sessions, uint64_t user)
     return RB_FIND(holder_tree, &sessions->holders, &wanted);
 }
 
+/* From the name, because a parent that is replaced gets a new id, and may keep its children. */
+static uint64_t find_team(const struct sessions *sessions, uint64_t id)
+{
+    const struct user *team =
+        users_find_id(sessions->users, users_team_of(sessions->users, id));
+    return team != NULL ? digest_64(team->name.data, team->name.bytes, 0) : id;
+}
+
 static void join_holder(struct sessions *sessions, struct session *session)
 {
     struct holder *holder = find_holder(sessions, session->user);
     if (holder == NULL) {
         holder = alloc_zeroed(1, sizeof *holder);
         holder->user = session->user;
+        holder->team = find_team(sessions, session->user);
         TAILQ_INIT(&holder->used);
         (void)RB_INSERT(holder_tree, &sessions->holders, holder);
     }
     TAILQ_INSERT_TAIL(&holder->used, session, of_user);
     holder->count++;
+    fair_table_add(&sessions->teams, holder->team, 1);
 }
 
 static void leave_holder(struct sessions *sessions, struct session *session)
@@ -89,6 +101,7 @@ static void leave_holder(struct sessions *sessions, struct session *session)
     struct holder *holder = find_holder(sessions, session->user);
     CHECK(holder != NULL);
     TAILQ_REMOVE(&holder->used, session, of_user);
+    fair_table_remove(&sessions->teams, holder->team, 1);
     if (--holder->count == 0) {
         (void)RB_REMOVE(holder_tree, &sessions->holders, holder);
         free(holder);
@@ -141,9 +154,10 @@ static void remove_session(struct sessions *sessions, struct session *session)
     free(session);
 }
 
-void sessions_init(struct sessions *sessions)
+void sessions_init(struct sessions *sessions, const struct users *users)
 {
     *sessions = (struct sessions){
+        .users = users,
         .count_max = LIMIT_SESSIONS,
         .idle_ms = LIMIT_SESSION_IDLE_MS,
     };
@@ -186,14 +200,23 @@ static void add(struct sessions *sessions, const struct session *from)
     digest_add(&sessions->sum, digest_session(session));
 }
 
-/* Among users with equally many sessions, `opener` loses one, or else the lowest id. */
+/*
+ * The victim is the user with the most sessions in the team with the most. Among equals, `opener`
+ * loses one, or else the lowest id.
+ */
 static void evict(struct sessions *sessions, uint64_t opener)
 {
-    const struct holder *most = find_holder(sessions, opener);
+    const struct holder *most = NULL;
+    uint64_t most_rank = 0;
     struct holder *holder = NULL;
     RB_FOREACH(holder, holder_tree, &sessions->holders)
     {
-        most = most == NULL || holder->count > most->count ? holder : most;
+        const uint64_t rank = fair_table_held_by(&sessions->teams, holder->team) << 32 |
+                              holder->count << 1 | (holder->user == opener);
+        if (rank > most_rank) {
+            most = holder;
+            most_rank = rank;
+        }
     }
     CHECK(most != NULL);
     remove_session(sessions, TAILQ_FIRST(&most->used));

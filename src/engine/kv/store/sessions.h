@@ -16,6 +16,7 @@
 #define CONSENS_ENGINE_KV_STORE_SESSIONS_H
 
 #include "base/digest.h"
+#include "base/fair_table.h"
 #include "engine/kv/kv.h"
 
 #include <bsd/sys/queue.h>
@@ -23,6 +24,7 @@
 
 struct holder;
 struct session;
+struct users;
 
 RB_HEAD(holder_tree, holder);
 RB_HEAD(session_tree, session);
@@ -32,6 +34,8 @@ struct sessions {
     struct session_tree tree;   // by id
     struct session_queue used;  // by last use, the oldest first
     struct holder_tree holders; // the users that have sessions, by id
+    struct fair_table teams;    // their numbers of sessions
+    const struct users *users;
     uint64_t count;
     uint64_t last_id; // the highest id ever assigned
     uint64_t count_max;
@@ -48,12 +52,12 @@ enum session_verdict {
 };
 
 /* Sets the limits to LIMIT_SESSIONS and LIMIT_SESSION_IDLE_MS. */
-void sessions_init(struct sessions *sessions);
+void sessions_init(struct sessions *sessions, const struct users *users);
 void sessions_fini(struct sessions *sessions);
 
 /*
  * Returns the new session's id. At count_max, evicts the least recently used session of the user
- * that has the most.
+ * that has the most, in the team that has the most.
  */
 uint64_t sessions_open(struct sessions *sessions, uint64_t user, uint64_t time_ms);
 /* Removes the sessions of one user. */

@@ -76,11 +76,13 @@ __attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage
 {
     const struct caller_key key = callers_key_of(usage->callers, identity, caller);
     const uint64_t user = usage->last_user = key.user;
+    const uint64_t name_digest = digest_64(key.name.data, key.name.bytes, 0);
     struct cs_view address = key.address;
     address.bytes = smaller(address.bytes, USAGE_ADDRESS_BYTES);
     uint16_t *chain = chain_of(usage, user, address);
     for (uint16_t at = *chain; at != 0; at = usage->rows[at].next) {
-        if (is_row_of(&usage->rows[at], user, address)) {
+        if (is_row_of(&usage->rows[at], user, address) &&
+            usage->rows[at].name_digest == name_digest) {
             return at;
         }
     }
@@ -91,7 +93,7 @@ __attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage
     }
     uint16_t index = take_free(usage);
     struct usage_row *row = &usage->rows[index];
-    *row = (struct usage_row){.is_used = true, .user = user};
+    *row = (struct usage_row){.is_used = true, .user = user, .name_digest = name_digest};
     row->since_ms = replica_now_ms(usage->callers->replica);
     row->address_bytes = keep(row->address, sizeof row->address, address);
     row->name_bytes = keep(row->name, sizeof row->name, key.name);

@@ -39,8 +39,9 @@ struct usage_period {
 };
 
 struct usage_row {
-    uint64_t user; // as in struct caller_key
-    uint16_t next; // in its chain, or in the free list; 0: none
+    uint64_t user;        // as in struct caller_key
+    uint64_t name_digest; // tells the tokens of one team apart
+    uint16_t next;        // in its chain, or in the free list; 0: none
     uint8_t address_bytes;
     uint8_t name_bytes;
     bool is_used;

@@ -4,6 +4,7 @@
 #include "protocol/wire/command.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits/memory.h"
 
 #include <stdlib.h>
@@ -36,6 +37,16 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
     TAILQ_INIT(&waiters->in_order);
     waiters->deadline_nodes = alloc_zeroed(capacity, sizeof(struct number_node));
     waiters->revision_nodes = alloc_zeroed(capacity, sizeof(struct number_node));
+    waiters->holders = alloc_zeroed(capacity, sizeof *waiters->holders);
+}
+
+static void return_share(struct waiters *waiters, struct waiter *waiter)
+{
+    if (waiter->place_count > 0) {
+        fair_table_remove(&waiters->places, waiters->holders[waiter - waiters->table],
+                          waiter->place_count);
+        waiter->place_count = 0;
+    }
 }
 
 void waiters_fini(struct waiters *waiters)
@@ -43,7 +54,9 @@ void waiters_fini(struct waiters *waiters)
     memory_count(MEMORY_TRANSFERS, &waiters->counted_bytes, 0);
     for (uint32_t i = 0; i < waiters->used; i++) {
         buffer_fini(&waiters->table[i].key);
+        return_share(waiters, &waiters->table[i]);
     }
+    free(waiters->holders);
     free(waiters->deadline_nodes);
     free(waiters->revision_nodes);
     free(waiters->chains);
@@ -147,6 +160,21 @@ struct waiter *waiters_add(struct waiters *waiters,
     return waiter;
 }
 
+/* A team's long polls count apart, or they could keep it from releasing the lock that they await. */
+bool waiters_take_share(struct waiters *waiters, struct waiter *waiter, uint64_t team)
+{
+    const bool is_long_poll = waiter->is_cancellable && waiter->wait_until_ms != 0;
+    const uint64_t holder = team << 1 | is_long_poll;
+    if (!fair_table_admits(&waiters->places, holder, waiters->capacity)) {
+        return false;
+    }
+    waiter->place_count = (uint16_t)smaller(
+        1 + waiter->held_bytes / waiters_place_bytes(waiters), UINT16_MAX);
+    waiters->holders[waiter - waiters->table] = holder;
+    fair_table_add(&waiters->places, holder, waiter->place_count);
+    return true;
+}
+
 void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64_t at_ms)
 {
     remove_deadline(waiters, waiter);
@@ -196,6 +224,7 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
         free(waiter->audit_entry);
         waiter->audit_entry = NULL;
     }
+    return_share(waiters, waiter);
     waiters->held_bytes -= waiter->held_bytes;
     waiters->count--;
     waiter->state = WAITER_FREE;

@@ -15,6 +15,7 @@
 #ifndef CONSENS_ENGINE_SERVICE_PENDING_WAITERS_H
 #define CONSENS_ENGINE_SERVICE_PENDING_WAITERS_H
 
+#include "base/fair_table.h"
 #include "base/prefetch.h"
 #include "engine/service/access/callers.h"
 #include "engine/service/pending/number_tree.h"
@@ -76,9 +77,10 @@ struct waiter {
     uint32_t state;     // enum waiter_state
     uint32_t operation; // enum op
     uint32_t held_bytes;
-    bool is_in_order;    // its deadline is in the list, not in the tree
-    bool is_plain_write; // a write of one operation that is not cancellable
-    bool is_cancellable; // request_needs_client() or request_may_be_dropped()
+    uint16_t place_count; // in its team's share; 0: it is not counted there
+    bool is_in_order;     // its deadline is in the list, not in the tree
+    bool is_plain_write;  // a write of one operation that is not cancellable
+    bool is_cancellable;  // request_needs_client() or request_may_be_dropped()
 
     // All but plain writes
     // Reads: the bytes of the views in `read`. Writes: the key of their queue. Changes: the
@@ -143,6 +145,8 @@ struct waiters {
     uint64_t held_bytes; // keys and commands of all waiters
     uint64_t held_bytes_max;
     uint64_t counted_bytes; // in the memory budget
+    struct fair_table places;
+    uint64_t *holders; // of those places, at the waiters' indexes
     // Most requests have the same timeout, so their deadlines arrive in order and form a list. The
     // tree has the other deadlines.
     TAILQ_HEAD(waiter_order, waiter) in_order;
@@ -165,6 +169,14 @@ struct waiter *waiters_add(struct waiters *waiters,
                            uint64_t client,
                            const struct request *request,
                            uint64_t now_ms);
+/* A large request counts as several places, because the table also limits bytes. */
+static inline uint64_t waiters_place_bytes(const struct waiters *waiters)
+{
+    return 1 + waiters->held_bytes_max / waiters->capacity;
+}
+
+/* Counts a new waiter in its team's share of the table (B7). False: that is used up. */
+bool waiters_take_share(struct waiters *waiters, struct waiter *waiter, uint64_t team);
 void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64_t at_ms);
 /* Returns NULL if the request has ended or belongs to an earlier run. */
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id);
