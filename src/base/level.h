@@ -35,6 +35,8 @@ enum {
     LEVEL_REVISION_JUMP = 7,
     // Keys and tombstones name the user that changed them, and commands tell root from anonymous.
     LEVEL_AUTHORS = 7,
+    // The teams share the stored responses, whose capacity is logged; none is dropped early (X9).
+    LEVEL_FAIR_RESPONSES = 7,
 };
 
 // These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.

@@ -47,8 +47,8 @@ enum {
         8 * 1024 * 1024,           // recently deleted keys, retained for watchers
     LIMIT_ONCE_KEY_BYTES = 128,    // of an idempotency key
     LIMIT_ONCE_VALUE_BYTES = 1024, // per value in a stored response
-    LIMIT_ONCE_BYTES =
-        64 * 1024 * 1024,        // stored responses (users', libconsens's); then 429
+    // Of stored responses, until the leader logs another capacity (X9).
+    LIMIT_ONCE_BYTES = 64 * 1024 * 1024,
     LIMIT_CLEARED_KEYS = 100000, // deleted at once, owned ones included (Q3)
     LIMIT_COUNTED_KEYS = 10000,  // by the conditions of one request
     LIMIT_BATCH_COMMANDS = 4096, // per slot: bounds the time needed to apply it

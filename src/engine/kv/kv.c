@@ -20,8 +20,8 @@ struct kv *kv_new(void)
 {
     struct kv *kv = alloc_zeroed(1, sizeof(*kv));
     items_init(&kv->items);
-    sessions_init(&kv->sessions);
-    idempotency_init(&kv->idempotency, &kv->items.cells);
+    sessions_init(&kv->sessions, &kv->users);
+    idempotency_init(&kv->idempotency, &kv->items.cells, &kv->users);
     deletions_init(&kv->deletions);
     history_init(&kv->history, &kv->items);
     kv->scratch = alloc_zeroed(1, sizeof *kv->scratch);
@@ -365,7 +365,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
     kv->time_ms = time_ms;
     kv_set_author(kv, NULL);
     sessions_expire(&kv->sessions, time_ms);
-    idempotency_expire(&kv->idempotency, time_ms);
+    idempotency_expire(&kv->idempotency, kv->level, time_ms);
     // This bounds the time of one entry; the remaining keys expire with the next.
     while (count < LIMIT_CLEARED_KEYS &&
            (expiry = find_first_expiry(kv, &passed)) != NULL &&
@@ -523,12 +523,6 @@ uint64_t kv_bytes(const struct kv *kv)
 uint64_t kv_idempotency_bytes(const struct kv *kv)
 {
     return kv->idempotency.bytes;
-}
-
-bool kv_is_idempotency_nearly_full(const struct kv *kv)
-{
-    return idempotency_fullest_bytes(&kv->idempotency, kv->level) >=
-           IDEMPOTENCY_WARNING_BYTES;
 }
 
 uint64_t kv_deletion_bytes(const struct kv *kv)

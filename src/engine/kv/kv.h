@@ -230,7 +230,6 @@ uint64_t kv_user_removals(const struct kv *kv);
 uint64_t kv_compaction_mark(const struct kv *kv);
 
 uint64_t kv_revision(const struct kv *kv);
-bool kv_is_idempotency_nearly_full(const struct kv *kv);
 uint64_t kv_item_count(const struct kv *kv);
 /* Since it was created or loaded. This is no part of the replicated state. */
 bool kv_has_had_long_key(const struct kv *kv);

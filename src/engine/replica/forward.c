@@ -19,6 +19,7 @@
  */
 #include "base/check.h"
 #include "base/extremes.h"
+#include "engine/kv/store/teams.h"
 #include "engine/paxos/member_health.h"
 #include "engine/paxos/timers.h"
 #include "engine/replica/internal.h"
@@ -271,7 +272,20 @@ static bool is_new_frame(struct replica *replica, const struct wire_forward *for
     return true;
 }
 
-/* Queues the frame's commands, and refuses those for which there is no space. */
+/* A large write counts as several places, because the queue also limits bytes. */
+static uint32_t count_places(const struct replica *replica, const struct write_item *item)
+{
+    const struct replica_settings *settings = &replica->settings;
+    const uint64_t place_bytes =
+        1 + settings->request_bytes_waiting_max / settings->requests_waiting_max;
+    return kv_has_teams(replica->kv) ? (uint32_t)(1 + item->command_bytes / place_bytes)
+                                     : 0;
+}
+
+/*
+ * Queues the frame's commands. Refuses those whose team has used up its share of the queue (B7),
+ * and those for which disk or memory has no space.
+ */
 static void take_commands(struct replica *replica, const struct wire_forward *forward)
 {
     struct forwarding *forwarding = &replica->forwarding;
@@ -292,7 +306,11 @@ static void take_commands(struct replica *replica, const struct wire_forward *fo
         struct command_origin origin = {0};
         struct command command = {0};
         CHECK(batch_take(&reader, &origin, &command));
-        enum cs_status status = replica_check_space(replica, &command);
+        const uint64_t team = kv_team_of_user(replica->kv, command.user);
+        enum cs_status status = fair_table_admits(&replica->writes.foreign_places, team,
+                                                  replica->settings.requests_waiting_max)
+                                    ? replica_check_space(replica, &command)
+                                    : CS_OVERLOADED;
         status = status == CS_MEMORY_FULL && !replica->has_space ? CS_DISK_FULL : status;
         if (status != CS_OK) {
             if (status != refusal) {
@@ -305,6 +323,8 @@ static void take_commands(struct replica *replica, const struct wire_forward *fo
         struct write_item *item = write_quota_new_item(replica, &origin, &command);
         item->is_foreign = true;
         item->sequence = forward->sequence;
+        item->team = team;
+        item->place_count = count_places(replica, item);
         write_queue_push(&replica->writes, item);
     }
     send_refusal(replica, refusal);
@@ -343,9 +363,10 @@ void forward_receive(struct replica *replica, const struct wire_forward *forward
     bool is_led = replica_is_candidate(replica) && !replica->is_stopping &&
                   ballot_is(forward->ballot, replica->view.promised);
     bool is_promise_known = replica->view.role >= PAXOS_FOLLOWER;
-    bool is_full =
-        queue->foreign_count + count > settings->requests_waiting_max ||
-        queue->foreign_bytes + forward->batch.bytes > settings->request_bytes_waiting_max;
+    bool is_full = !kv_has_teams(replica->kv) &&
+                   (queue->foreign_count + count > settings->requests_waiting_max ||
+                    queue->foreign_bytes + forward->batch.bytes >
+                        settings->request_bytes_waiting_max);
     if (is_led && !is_full) {
         take_commands(replica, forward);
     } else if (is_led) {

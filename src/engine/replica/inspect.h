@@ -44,8 +44,9 @@ struct replica_settings {
     uint64_t history_min_bytes; // these three as in struct history_limits
     uint64_t history_retention_ms;
     uint64_t history_retention_revisions;
-    uint64_t sessions_max;    // of the state machine; 0: LIMIT_SESSIONS
-    uint64_t session_idle_ms; // used only with sessions_max
+    uint64_t sessions_max;          // of the state machine; 0: LIMIT_SESSIONS
+    uint64_t session_idle_ms;       // used only with sessions_max
+    uint64_t responses_limit_bytes; // for tests: replaces the state's limit in X9; 0: no
     // A snapshot is taken when the log since the last one exceeds these bytes plus a part that
     // grows with the state (S1), or this number of slots. 0: no limit.
     uint64_t snapshot_log_bytes;

@@ -98,6 +98,7 @@ void write_queue_fini(struct write_queue *queue)
     struct write_item *item = TAILQ_FIRST(&queue->items);
     while (item != NULL) {
         struct write_item *next = TAILQ_NEXT(item, in_queue);
+        write_queue_remove(queue, item);
         free(item);
         item = next;
     }
@@ -120,6 +121,9 @@ void write_queue_push(struct write_queue *queue, struct write_item *item)
     } else {
         queue->own_count++;
     }
+    if (item->place_count > 0) {
+        fair_table_add(&queue->foreign_places, item->team, item->place_count);
+    }
 }
 
 void write_queue_remove(struct write_queue *queue, struct write_item *item)
@@ -133,6 +137,9 @@ void write_queue_remove(struct write_queue *queue, struct write_item *item)
         queue->foreign_bytes -= item->command_bytes;
     } else {
         queue->own_count--;
+    }
+    if (item->place_count > 0) {
+        fair_table_remove(&queue->foreign_places, item->team, item->place_count);
     }
 }
 

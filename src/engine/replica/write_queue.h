@@ -10,6 +10,7 @@
 #ifndef CONSENS_ENGINE_REPLICA_WRITE_QUEUE_H
 #define CONSENS_ENGINE_REPLICA_WRITE_QUEUE_H
 
+#include "base/fair_table.h"
 #include "engine/replica/replica.h"
 #include "engine/replica/store_shares.h"
 #include "protocol/wire/command.h"
@@ -37,6 +38,8 @@ struct write_item {
     bool is_cancelled;          // write_item_cancel()
     struct paxos_ballot ballot; // SENT, PROPOSED: of the leader that received it
     uint32_t command_bytes;
+    uint32_t place_count; // foreign: in the share of `team`; 0: it is not counted there
+    uint64_t team;
     struct command_origin origin;
     uint64_t sequence; // SENT or foreign: of its FORWARD frame
     // Log time stops at the first while it is queued, and at the second until it is decided (T5).
@@ -52,6 +55,7 @@ struct write_queue {
     uint32_t own_count;
     uint32_t foreign_count;
     uint64_t foreign_bytes;
+    struct fair_table foreign_places;
     struct batch_builder builder; // of write_queue_pack()
     // Small items are reused: a slot frees more of them at once than malloc() caches.
     struct write_item *spare;

@@ -80,6 +80,7 @@ struct http_request { // valid until finish()
     struct cs_view client_name;
     bool has_whole_body; // or none; so nobody must wait for it
     bool is_stranger;    // the connection has had no reply yet
+    bool is_overdue;     // it has waited for its pool in vain, so its plan needs the user
     bool is_head;        // the server omits the reply's body
     // A long poll that writes has got no place. The front tries it once, and replies with this
     // refusal if it would have to wait. Otherwise NULL.
@@ -104,7 +105,7 @@ struct http_plan {
     // the request begins again once it has arrived.
     bool is_stranger;
     bool is_write; // see http_request.no_wait
-    uint64_t user; // of a long poll, as in struct caller_key
+    uint64_t user; // of a long poll or an overdue request, as in struct caller_key
 };
 
 struct http_reply {

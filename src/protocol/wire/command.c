@@ -14,6 +14,7 @@
  *   batch    dd count(4, big endian) element...               the payload of a slot
  *   level    an integer from 2 on                             the payload that raises the level
  *   jump     91 revision                                      the payload that raises the revision
+ *   capacity 92 00 bytes                                      that of stored responses (X9)
  *
  * The plain form is the shortest, so it is used whenever it can express the write.
  * The writes of USER_OPS and erase have it, too: they cannot be steps of a transaction.
@@ -355,4 +356,22 @@ bool jump_unpack(struct cs_view payload, uint64_t *out_revision)
     uint64_t revision = reader_take_u64(&reader, INT64_MAX);
     *out_revision = reader_end(&reader) ? revision : 0;
     return *out_revision != 0;
+}
+
+void capacity_pack(struct cs_buffer *out, uint64_t bytes)
+{
+    CHECK(bytes > 0 && bytes <= INT64_MAX);
+    writer_put_array(out, 2);
+    writer_put_u64(out, 0);
+    writer_put_u64(out, bytes);
+}
+
+bool capacity_unpack(struct cs_view payload, uint64_t *out_bytes)
+{
+    struct reader reader = reader_over(payload, true);
+    (void)reader_take_array(&reader, 2, 2);
+    (void)reader_take_u64(&reader, 0);
+    uint64_t bytes = reader_take_u64(&reader, INT64_MAX);
+    *out_bytes = reader_end(&reader) ? bytes : 0;
+    return *out_bytes != 0;
 }

@@ -63,5 +63,8 @@ bool level_unpack(struct cs_view payload, uint32_t *out_level);
 /* Likewise for a slot that raises the revision to this one, after an adoption (M8). */
 void jump_pack(struct cs_buffer *out, uint64_t revision);
 bool jump_unpack(struct cs_view payload, uint64_t *out_revision);
+/* Likewise for a slot that sets the capacity of the table of stored responses (X9). */
+void capacity_pack(struct cs_buffer *out, uint64_t bytes);
+bool capacity_unpack(struct cs_view payload, uint64_t *out_bytes);
 
 #endif

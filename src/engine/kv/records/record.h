@@ -11,7 +11,8 @@
  * ITEM      created, modified, version; bytes of the key (4); key; value
  * EXPIRING  an item with a TTL or an owner: created, modified, version, ttl (ms), deadline
  *           (log time, ms), bytes of the key, bytes of the owner; key; owner; value
- * RESPONSE  the response for an idempotency key: the words of idempotency.c; key; results
+ * RESPONSE  the response for an idempotency key: the words of idempotency.c; key; results; for a
+ *           child token, the id of its parent. These records are in the order of their age.
  * DELETION  revision, enum change_reason (4), its author's number or 0 (4), highest revision of a
  *           discarded tombstone; key
  * TXNS      all members support transactions; highest revision of a discarded tombstone

@@ -1,6 +1,7 @@
 #include "engine/service/pending/responder.h"
 
 #include "base/extremes.h"
+#include "engine/kv/store/teams.h"
 #include "engine/service/members/unavailability.h"
 #include "engine/service/pending/cluster.h"
 #include "engine/service/pending/errors.h"
@@ -273,7 +274,7 @@ __attribute__((noinline)) static bool admit_long_poll(struct responder *responde
                                                       const struct caller *caller)
 {
     const struct waiters *all = &responder->waiters;
-    const uint64_t place_bytes = 1 + all->held_bytes_max / all->capacity;
+    const uint64_t place_bytes = waiters_place_bytes(all);
     const struct limit_claim claim = {
         RESOURCE_POLLS, callers_key_of(responder->callers, &waiter->identity, caller),
         .amount = 1 + waiter->held_bytes / place_bytes,
@@ -286,6 +287,22 @@ __attribute__((noinline)) static bool admit_long_poll(struct responder *responde
                               limit_refuse(&claim).text);
     }
     return is_allowed;
+}
+
+/* Any request can wait for long, so one team's could fill the table. False: it has been refused. */
+static bool admit_for_team(struct responder *responder, struct waiter *waiter)
+{
+    const struct kv *kv = replica_state(responder->replica);
+    if (!kv_has_teams(kv) || waiter->identity.is_node ||
+        waiters_take_share(&responder->waiters, waiter,
+                           kv_team_of_user(kv, waiter->identity.user))) {
+        return true;
+    }
+    (void)limit_count_refusal(RESOURCE_REQUESTS);
+    responder_finish_text(responder, waiter, CS_OVERLOADED,
+                          "this user has too many pending requests on this node. Nothing "
+                          "was applied; retry later");
+    return false;
 }
 
 struct waiter *responder_await(struct responder *responder,
@@ -316,9 +333,10 @@ struct waiter *responder_await(struct responder *responder,
         wait_index_add(&responder->index, &waiter->entry, WAIT_WAITER, waiter,
                        (struct request_name){from->client, request->ticket});
     }
-    return request->wait_ms <= 1 || admit_long_poll(responder, waiter, &request->caller)
-               ? waiter
-               : NULL;
+    const bool is_admitted =
+        (request->wait_ms <= 1 || admit_long_poll(responder, waiter, &request->caller)) &&
+        admit_for_team(responder, waiter);
+    return is_admitted ? waiter : NULL;
 }
 
 void responder_finish_text(struct responder *responder,

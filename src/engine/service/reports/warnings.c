@@ -1,6 +1,7 @@
 /* warnings.c - the warnings of /-/status. */
 #include "base/check.h"
 #include "base/plural.h"
+#include "engine/kv/response_limit.h"
 #include "engine/paxos/member.h"
 #include "engine/paxos/member_health.h"
 #include "engine/paxos/sync_times.h"
@@ -364,11 +365,19 @@ static void warn_of_space(const struct replica *replica,
              "out of memory. Give it more memory",
              (unsigned long long)bytes, (unsigned long long)own->state_bytes_max);
     }
-    if (kv_is_idempotency_nearly_full(replica_state(replica))) {
-        warn(list, "idempotency",
-             "the table of idempotency keys is more than 90% full. Once it is full, "
-             "writes with a new key fail with 429. Each response is stored for 5 "
-             "minutes: use idempotency keys for fewer writes");
+}
+
+static void warn_of_responses(const struct kv *kv, struct list *list)
+{
+    const struct response_use use = response_limit_survey(kv);
+    if (use.is_nearly_full) {
+        WARN(list, "idempotency",
+             "the table of idempotency keys is nearly full: %.*s holds %llu of its %llu "
+             "bytes. Whoever holds most gets 429 for new keys. Each response is stored "
+             "for 5 minutes: use idempotency keys for fewer writes, delete keys if the "
+             "store is nearly full, or give the nodes more memory",
+             (int)use.team.bytes, (const char *)use.team.data,
+             (unsigned long long)use.team_bytes, (unsigned long long)use.capacity_bytes);
     }
 }
 
@@ -412,6 +421,7 @@ uint32_t warnings_collect(const struct replica *replica,
         warn(&list, NAMES[i], stats->warnings[i].text);
     }
     warn_of_space(replica, stats, &list);
+    warn_of_responses(replica_state(replica), &list);
     warn(&list, "memory",
          memory_report_add_warning(stats->usage, &list.next) ? list.next.text : NULL);
     warn(&list, "stopping",
