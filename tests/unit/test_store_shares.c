@@ -298,6 +298,28 @@ static void a_lower_quota_deletes_nothing(void **)
     secure_expect(secure_request("pay", OP_DELETE, "pay/a"), CS_DELETED, "");
 }
 
+static enum cs_status with_ttl(uint32_t operation, const char *key)
+{
+    struct request request = secure_request("pay", operation, key);
+    request.command.op.ttl_ms = 60000;
+    return await(secure_send(secure.leader, request));
+}
+
+static void a_new_ttl_is_growth_and_a_renewal_is_not(void **)
+{
+    add_pay();
+    assert_int_equal(with_ttl(OP_PUT, "pay/lock"), CS_CREATED);
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/a", 0)), CS_CREATED);
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/b", 0)), CS_CREATED);
+    const size_t rest = 10000 - bytes_of("pay");
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/b", rest)), CS_UPDATED);
+    assert_int_equal(with_ttl(OP_PUT, "pay/lock"), CS_UPDATED);
+    assert_int_equal(with_ttl(OP_TOUCH, "pay/lock"), CS_OK);
+    assert_int_equal(with_ttl(OP_PUT, "pay/a"), CS_QUOTA_EXCEEDED);
+    assert_int_equal(with_ttl(OP_TOUCH, "pay/a"), CS_QUOTA_EXCEEDED);
+    assert_int_equal(with_ttl(OP_PUT, "pay/b"), CS_UPDATED); // the value shrinks by more
+}
+
 static void pipelined_writes_do_not_pass_a_quota(void **)
 {
     add_pay();
@@ -427,6 +449,7 @@ int main(void)
         ACCOUNTS_TEST(accounts_share_the_store_like_tokens),
         SECURE_TEST(a_quota_refuses_only_growth_on_every_node),
         SECURE_TEST(a_lower_quota_deletes_nothing),
+        SECURE_TEST(a_new_ttl_is_growth_and_a_renewal_is_not),
         SECURE_TEST(pipelined_writes_do_not_pass_a_quota),
         SECURE_TEST(undecided_writes_count_after_their_timeout),
         SECURE_TEST(a_forwarded_frame_gets_each_refusal_by_its_cause),

@@ -1,6 +1,7 @@
 #include "engine/kv/txn/operations.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "engine/kv/store/list_page.h"
@@ -294,19 +295,29 @@ size_t operation_value_bytes(const struct kv *kv, const struct operation *operat
     return FUNCTIONS[operation->number].size(kv, operation);
 }
 
+/* The bookkeeping for a TTL, an owner or a lease that the key does not have yet. */
+static uint64_t expiry_growth(const struct operation *operation, const struct item *item)
+{
+    bool expires =
+        operation->ttl_ms > 0 || operation->owner.bytes > 0 || operation->lease != 0;
+    return expires && (item == NULL || !item->has_expiry) ? sizeof(struct expiry) : 0;
+}
+
 uint64_t operation_growth(const struct kv *kv, const struct operation *operation)
 {
-    if (!operation_stores(operation)) {
+    enum op_effect effect = op_effect(operation->number);
+    if (!operation_stores(operation) && effect != EFFECT_RENEWS) {
         return 0;
     }
-    uint64_t value_bytes = operation_value_bytes(kv, operation);
-    const struct item *item = op_effect(operation->number) == EFFECT_CREATES
-                                  ? NULL
-                                  : items_find(&kv->items, operation->key);
-    if (item == NULL) {
-        return items_count_bytes(1, operation->key.bytes + value_bytes);
+    const struct item *item =
+        effect == EFFECT_CREATES ? NULL : items_find(&kv->items, operation->key);
+    if (effect == EFFECT_RENEWS) {
+        return item != NULL ? expiry_growth(operation, item) : 0;
     }
-    return value_bytes > item->value_bytes ? value_bytes - item->value_bytes : 0;
+    uint64_t bytes =
+        operation_value_bytes(kv, operation) + expiry_growth(operation, item);
+    return item == NULL ? items_count_bytes(1, operation->key.bytes + bytes)
+                        : minus(bytes, item->value_bytes);
 }
 
 /* True if the key exists after `last`, the request's only operation on it, or NULL. */
