@@ -68,7 +68,7 @@ uint64_t store_shares_reserve_start(uint64_t bytes_max)
 /* A power of two, so that its multiples stay in place when a disk's limit varies. */
 uint64_t store_shares_step(uint64_t bytes_max)
 {
-    return __builtin_stdc_bit_floor(larger(bytes_max / STEP_PART, 1));
+    return (uint64_t)1 << (63 - __builtin_clzll(larger(bytes_max / STEP_PART, 1)));
 }
 
 static enum store_zone zone_of(uint64_t bytes, uint64_t bytes_max)
