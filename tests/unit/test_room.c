@@ -357,6 +357,7 @@ static void idempotency_keys_take_the_state_only_a_little_past_its_limit(void **
     struct command command = {.op.number = OP_TOUCH, .op.key = view_of_text("k")};
     assert_int_equal(send_key(nodes, OP_PUT, "k"), CS_CREATED);
     reports_set_disk(replica, kv_bytes(replica->kv));
+    replica->settings.responses_limit_bytes = UINT64_MAX; // X9 would refuse them earlier
     store_answers(replica, &command);
     assert_in_range(kv_idempotency_bytes(replica->kv), REPLICA_ANSWERS_BYTES - 1000,
                     REPLICA_ANSWERS_BYTES + 1000);
