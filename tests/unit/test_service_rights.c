@@ -1,4 +1,5 @@
 /* Each operation needs its right, and nothing leaks from one prefix to another (U1). */
+#include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
 
 #include <setjmp.h>
@@ -410,10 +411,12 @@ static void only_a_monitor_learns_the_load_from_an_error(void **state)
     replica_on_space(secure.nodes->node[secure.leader].replica, "/data has 5 bytes");
     secure_expect(secure_request("root", OP_PUT, "web/k"), CS_DISK_FULL, "/data has 5");
     secure_expect(secure_request("web", OP_PUT, "web/k"), CS_DISK_FULL, "has no space");
-    for (uint32_t i = 0; i < secure.nodes->requests_waiting_max; i++) {
+    for (uint32_t i = 0; i < 8; i++) {
         (void)secure_send(secure.leader, secure_request("root", OP_GET, "k"));
     }
-    secure_expect(secure_request("root", OP_GET, "web/k"), CS_OVERLOADED, "64 with");
+    // One team cannot fill the table (B7), so it shrinks.
+    secure.nodes->node[secure.leader].service->responder.waiters.held_bytes_max = 0;
+    secure_expect(secure_request("root", OP_GET, "web/k"), CS_OVERLOADED, "8 with");
     secure_expect(secure_request("web", OP_GET, "web/k"), CS_OVERLOADED,
                   "pending requests. Nothing");
 }
