@@ -78,8 +78,9 @@ static void command_applied(void *context,
                             uint64_t request_id)
 {
     struct service *service = context;
-    bool is_of_keys = command->op.number == OP_PUT || command->op.number == OP_TXN;
-    if (service->settings.audits_writes || !is_of_keys) { // others pay for no call
+    uint32_t number = command->op.number;
+    bool is_of_keys = number == OP_PUT || number == OP_DELETE || number == OP_TXN;
+    if (service->settings.audits_writes || !is_of_keys) { // saves plain writes the call
         log_command(service, command, response,
                     waiters_find(&service->responder.waiters, request_id));
     }
