@@ -257,11 +257,17 @@ void complete_at_deadline(struct calls *calls, struct consens_future *future)
         outcome_move(&refusal, &call->outcome);
         complete_refused(calls, future, &refusal);
     } else if (call->is_in_doubt) {
-        complete_unknown(calls, future, "no other node was reached in time");
+        const struct link *link = calls_link_of(calls, call);
+        const bool has_reason = link_has_transport(link) && link->error[0] != '\0';
+        complete_unknown(calls, future,
+                         has_reason ? link->error : "no other node was reached in time");
     } else if (call->try_count > 0) {
         struct error detail = {0};
         (void)error_set(&detail, "%s did not respond in time",
                         calls_endpoint_of(calls, call));
+        if (link_has_transport(calls_link_of(calls, call))) { // a proxy may have said why
+            links_add_errors(&calls->links, &detail);
+        }
         complete_unreachable(calls, future, detail.text, calls_endpoint_of(calls, call));
     } else {
         complete_unsent(calls, future);

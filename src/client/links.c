@@ -391,9 +391,12 @@ static bool is_needless(const struct links *links, uint32_t index)
            links->names[endpoint_index_of(links, index)].is_direct;
 }
 
-static uint64_t direct_head_start_ms(const struct host_name *name)
+/* A port that has passed the handshake is open, though its node may take long over a password. */
+static uint64_t direct_head_start_ms(const struct host_name *name,
+                                     const struct link *link)
 {
-    return DIRECT_HEAD_START_MS + 2 * (uint64_t)name->located_ms;
+    return (link->state == LINK_READY ? LINK_CONNECT_MS : DIRECT_HEAD_START_MS) +
+           2 * (uint64_t)name->located_ms;
 }
 
 /* From when on a link with a transport may be chosen. */
@@ -409,7 +412,8 @@ static uint64_t standby_until_ms(struct links *links, uint32_t index, uint64_t n
         name->is_direct |= is_usable(links, i);
         if (link->failure_number == 0 && links->items[index].state == LINK_CLOSED) {
             links_maybe_connect(links, i, now_ms);
-            until_ms = larger(until_ms, link->since_ms + direct_head_start_ms(name));
+            until_ms =
+                larger(until_ms, link->since_ms + direct_head_start_ms(name, link));
         }
     }
     return name->is_direct ? UINT64_MAX : until_ms;
@@ -481,7 +485,7 @@ reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_m
     const struct host_name *name = &links->names[endpoint_index_of(links, index)];
     if (name->endpoint.transport != nullptr && !name->is_direct &&
         !link_has_transport(link)) {
-        failover_ms = smaller(failover_ms, direct_head_start_ms(name));
+        failover_ms = smaller(failover_ms, direct_head_start_ms(name, link));
     }
     bool has_learned = links->count > links->given_count;
     return link->since_ms +

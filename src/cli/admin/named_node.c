@@ -40,17 +40,27 @@ aim(const json_t *body, const char *name, struct target *target, struct error *o
                      name);
 }
 
-/* Behind a load balancer, a tunnel repeats each request until it reaches the member. */
+/*
+ * Puts the URLs before the member's client port, which may be out of reach. Behind a load balancer,
+ * the client repeats each request until it reaches the member.
+ */
 static void pin(const char *name, const struct endpoints *given, struct endpoints *out)
 {
+    const struct endpoint direct = out->items[0];
     out->count = 0;
-    for (uint32_t i = 0; i < given->count; i++) {
+    for (uint32_t i = 0; i < given->count && out->count + 1 < CONSENS_ENDPOINTS_MAX;
+         i++) {
         if (given->items[i].transport != nullptr) {
             struct endpoint *endpoint = &out->items[out->count++];
             *endpoint = given->items[i];
             endpoint->needs_transport = true;
             endpoint->node = name;
         }
+    }
+    // The loopback address of a machine behind a proxy would lead to this one.
+    if (!address_is_loopback(&direct.address) ||
+        address_is_loopback(&given->items[0].address)) {
+        out->items[out->count++] = direct;
     }
 }
 

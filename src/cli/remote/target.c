@@ -480,7 +480,7 @@ bool target_is_usable(const struct target_options *options)
 {
     struct target target = {0};
     struct error ignored = {0};
-    return find(options, &target, &ignored) == CLI_OK;
+    return find(options, &target, &ignored) == CLI_OK && !target.credential.forbids_plain;
 }
 
 int target_find(const char *command,

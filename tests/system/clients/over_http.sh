@@ -86,6 +86,8 @@ echo "${more[2]}" >other/nodes
 echo 'move pinned' >fault
 like 'a write in doubt does not follow its URL to another cluster' 'exit 5$' "$(outcome incr pinned)"
 like 'and writes nothing there' 'not.found' "$(curl -sS -m 10 "http://127.0.0.1:${more[2]}/pinned")"
+kill_nine 3
+like 'a proxy without a node is named' 'proxy .*502' "$(run get r --timeout 1s)"
 rm nodes
 
 printf 'HTTP/1.1 302 Found\r\nLocation: %s/-/call\r\nContent-Length: 0\r\n\r\n' "$(url 0)" >always
