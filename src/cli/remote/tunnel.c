@@ -20,7 +20,7 @@
 
 enum {
     CARRIERS_MAX = 64,
-    OPENING_MS = 3000, // the timeout of the first request
+    OPENING_MS = 250,  // the timeout of the first request; the next attempt may reach a better node
     MARGIN_MS = 2000,  // beyond a request's timeout
     SILENCE_MS = 5000, // of a stream; a node that is ready sends a heartbeat each second
     LENGTH_BYTES = 4,  // of a frame (front/rest/call.c)
