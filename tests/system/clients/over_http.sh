@@ -47,6 +47,9 @@ is 'txn and ls' 'app/a app/b' "$(run ls app/ | xargs)"
 is 'env' 12 "$(run env app/ -- sh -c 'echo $a$b')"
 run sync app/ synced --once >/dev/null
 is 'sync' 2 "$(cat synced/b)"
+mkdir tree && printf 3 >tree/c
+run apply applied/ ./tree --yes >/dev/null
+is 'apply' 3 "$(run get applied/c)"
 revision=$(run put app/a changed --json | jq .revision)
 like 'history' changed "$(run history app/a)"
 run undo "$revision" app/ --yes >/dev/null
