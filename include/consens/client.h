@@ -46,7 +46,7 @@
  *     long poll          a get with consens_request_set_wait()
  *     range, watch       consens_request_list(), consens_request_set_end(), consens_watch()
  *     read of the past   consens_request_set_revision()
- *     access token       consens_client_new_secure()
+ *     access token       consens_client_new_secure(); consens_request_token_add() makes one
  *     user, password     consens_client_new_user()
  *
  * Requests and futures
@@ -350,10 +350,6 @@ CONSENS_API consens_request_t *consens_request_head(const void *key, size_t key_
 CONSENS_API consens_request_t *consens_request_delete(const void *key, size_t key_bytes);
 /* Returns the status of the node in use, as JSON in `value`. */
 CONSENS_API consens_request_t *consens_request_status(void);
-/* Confirms the access token of this name, which a restore has suspended; "*" confirms all. Needs
- * the right admin. CONSENS_UPDATED; CONSENS_OK if it was not suspended; or CONSENS_NOT_FOUND. */
-CONSENS_API consens_request_t *consens_request_token_confirm(const void *name,
-                                                             size_t name_bytes);
 
 /* Renews the key's TTL (a lease keep-alive), or replaces it with the TTL set on this request.
  * Creates no revision and no watch event. `value` is the TTL in ms, in decimal. */
@@ -746,6 +742,66 @@ CONSENS_API consens_future_t *consens_watch(consens_client_t *client,
                                             const consens_request_t *request,
                                             consens_watch_callback_t *callback,
                                             void *context);
+
+/* ---- access tokens ------------------------------------------------------------------- */
+
+/*
+ * An administrator manages all tokens. A token that may delegate manages its children, which are
+ * named ITSELF/NAME, have only rights that it has too, and end with it.
+ */
+enum { CONSENS_TOKEN_BYTES = 134 }; // of a token's text, with the zero byte
+
+enum consens_token_flags {
+    CONSENS_TOKEN_HTTPS_ONLY = 1, // libconsens and the commands cannot use it
+    CONSENS_TOKEN_REPLACE = 2,    // a different token of this name is revoked
+};
+
+enum consens_right {
+    CONSENS_RIGHT_READ = 0,  // the keys with a prefix
+    CONSENS_RIGHT_WRITE = 1, // and read them
+    CONSENS_RIGHT_MONITOR = 2,
+    CONSENS_RIGHT_ADMIN = 3,
+};
+
+/* Writes a random token, which is valid once it is added. It has the server key with which the
+ * secure client has connected; before its first response, or with NULL, its users need ca.pem. */
+CONSENS_API void consens_token_new(consens_client_t *client,
+                                   char out_token[CONSENS_TOKEN_BYTES]);
+/* Registers a token of consens_token_new(); only its digests are stored. CONSENS_CREATED;
+ * CONSENS_OK if it exists with the same terms; CONSENS_UPDATED if it has replaced another. */
+CONSENS_API consens_request_t *consens_request_token_add(const void *name,
+                                                         size_t name_bytes,
+                                                         const char *token,
+                                                         unsigned flags);
+/* Changes the terms that are set on the request, and keeps the secret. Any grant replaces all
+ * rights. CONSENS_UPDATED; CONSENS_OK if nothing differs; or CONSENS_NOT_FOUND. */
+CONSENS_API consens_request_t *consens_request_token_set(const void *name,
+                                                         size_t name_bytes);
+/* For these two: grants a right. Monitor and admin ignore the prefix. Any other prefix must end in
+ * '/' or ':', unless consens_request_set_partial() or consens_request_set_all() allows it. */
+CONSENS_API void consens_request_grant(consens_request_t *request,
+                                       enum consens_right right,
+                                       const void *prefix,
+                                       size_t prefix_bytes);
+/* For these two: the token expires after this time, by the nodes' clocks. 0: never, or a child with
+ * its parent. Without it a new child expires after 24 hours. */
+CONSENS_API void consens_request_set_token_ttl(consens_request_t *request,
+                                               uint64_t ttl_ms);
+/* For these two: whether the token may manage children. */
+CONSENS_API void consens_request_set_delegate(consens_request_t *request,
+                                              bool may_delegate);
+/* For these two: bounds the bytes that the token and its children store. 0: no bound. */
+CONSENS_API void consens_request_set_quota(consens_request_t *request, uint64_t bytes);
+/* Revokes a token and its children. CONSENS_DELETED or CONSENS_NOT_FOUND. */
+CONSENS_API consens_request_t *consens_request_token_rm(const void *name,
+                                                        size_t name_bytes);
+/* Confirms the token of this name, which a restore has suspended; "*" confirms all.
+ * CONSENS_UPDATED; CONSENS_OK if it was not suspended; or CONSENS_NOT_FOUND. */
+CONSENS_API consens_request_t *consens_request_token_confirm(const void *name,
+                                                             size_t name_bytes);
+/* Return the tokens that the caller manages, and the caller's own, as JSON in `value`. */
+CONSENS_API consens_request_t *consens_request_tokens(void);
+CONSENS_API consens_request_t *consens_request_whoami(void);
 
 #ifdef __cplusplus
 }

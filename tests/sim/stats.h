@@ -45,8 +45,11 @@ struct stats {
     uint64_t watches_unserved; // ended or refused by a node that was out of date
     uint64_t watches_void;     // told that the store has not reached their revision
     uint64_t token_calls_served;
-    uint64_t token_calls_revoked;   // refused, after their token had been added
-    uint64_t token_calls_overtaken; // ... and sent before its removal was acknowledged
+    uint64_t token_calls_expired;
+    uint64_t token_calls_narrowed;
+    uint64_t token_calls_of_children; // served
+    uint64_t token_calls_revoked;     // refused, after their token had been added
+    uint64_t token_calls_overtaken;   // ... and sent before its removal was acknowledged
     uint64_t etcd[ETCD_SIGHT_COUNT];
     uint64_t members[MEMBERS_SIGHT_COUNT];
     uint64_t change_pause_most_us; // the slowest write during a change without faults

@@ -51,6 +51,12 @@ static void print_pairs(const struct stats *workload_stats)
     line("watch", "void", workload_stats->watches_void, "must",
          "the store lacked its revision");
     line("token", "served", workload_stats->token_calls_served, "must", "a user's call");
+    line("token", "child", workload_stats->token_calls_of_children, "must",
+         "a child's call");
+    line("token", "expired", workload_stats->token_calls_expired, "must",
+         "a call is refused after its token's expiry");
+    line("token", "narrowed", workload_stats->token_calls_narrowed, "must",
+         "a call is refused after a token_set");
     line("token", "revoked", workload_stats->token_calls_revoked, "must",
          "its user was gone");
     line("token", "overtaken", workload_stats->token_calls_overtaken, "must",

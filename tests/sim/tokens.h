@@ -1,5 +1,5 @@
 /*
- * tokens.h - admins that add and remove tokens, clients that use them, and what must hold of
+ * tokens.h - admins and parents that add, narrow and remove tokens, clients that use them, and what must hold of
  * their responses (I23, I24).
  *
  * These clients change no key, so the history of the others does not depend on them.
@@ -22,17 +22,23 @@ struct world;
 
 struct
     sim_token { // its times are numbers of calls that had been sent by then; 0: not yet
-    uint32_t added_at;   // its token_add was acknowledged
-    uint32_t removed_at; // a token_rm was acknowledged
-    bool is_refused;     // its only token_add was refused as not applied
-    bool is_threatened;  // a token_rm was sent
+    uint32_t added_at;    // its token_add was acknowledged
+    uint32_t removed_at;  // a token_rm was acknowledged
+    bool is_refused;      // its only token_add was refused as not applied
+    bool is_threatened;   // a token_rm was sent
+    uint32_t narrowed_at; // a token_set, which takes all rights, was acknowledged
+    bool may_be_narrowed; // one was sent
+    uint64_t ttl_ms;      // 0: none
+    uint64_t earliest_us; // of its expiry, in the world's time; 0: none
+    uint64_t latest_us;   // likewise; 0: not known yet
 };
 
 struct token_call {
     uint32_t operation; // enum op
     uint32_t caller;    // a token; TOKENS_MAX: root
-    uint32_t target;    // of token_add and token_rm
+    uint32_t target;    // of a write of USER_OPS
     uint32_t variant;   // random bits
+    uint64_t arrived_us;
     bool is_answered;
 };
 
@@ -44,6 +50,8 @@ struct sim_tokens {
 };
 
 void tokens_reset(struct world *world);
+/* The wall clock in the world of the last tokens_reset(). All nodes agree on it. */
+uint64_t tokens_wall_us(void);
 /* Sends a call to some node, and plans the next. */
 void tokens_act(struct world *world);
 

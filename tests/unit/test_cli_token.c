@@ -161,14 +161,17 @@ static void wrong_arguments_are_refused_before_anything_is_sent(void **state)
         const char *words[7];
         const char *message;
     } ROWS[] = {
-        {{"consens", "token"}, "use add, ls, rm, confirm, root or new"},
+        {{"consens", "token"}, "use add, set, ls, rm, confirm, root or new"},
         {{"consens", "token", "add"}, "the name is missing"},
         {{"consens", "token", "add", "root"}, "reserved"},
         {{"consens", "token", "add", "a", "b"}, "it takes one name"},
         {{"consens", "token", "add", "a", "--write", "--https-only"},
          "--write needs a value"},
         {{"consens", "token", "ls", "a"}, "it takes only options"},
-        {{"consens", "token", "rm", "a", "--admin"}, "only \"token add\" takes rights"},
+        {{"consens", "token", "rm", "a", "--admin"},
+         "only \"token add\" and \"token set\" take rights"},
+        {{"consens", "token", "set", "a", "--https-only"}, "only \"token add\" takes"},
+        {{"consens", "token", "add", "a", "--ttl", "0s"}, "--ttl"},
         {{"consens", "token", "rm",
           "cs1_0123456789012345678901234567890123456789012345678901234567890123_"},
          "an argument is a token"},

@@ -232,7 +232,8 @@ static void write_branches(void)
 static void add_user(const char *name, struct user user)
 {
     struct cs_buffer value = {0};
-    memset(user.digests.hash, name[0], sizeof user.digests.hash);
+    memset(user.digests.hash, strchr(name, '/') != NULL ? '/' : name[0],
+           sizeof user.digests.hash);
     memset(user.digests.key, user.is_https_only ? 0 : name[0] + 1,
            sizeof user.digests.key);
     user_pack(&value, &user);
@@ -542,6 +543,33 @@ print_numbers(uint32_t status, uint32_t statuses, uint32_t cause, uint32_t cause
     }
 }
 
+static void write_token_terms(void)
+{
+    struct cs_buffer change = {0};
+    struct cs_buffer uses = {0};
+    const struct user stamped = {.created_ms = 1800000000000,
+                                 .created_by = TEXT("root@::1")};
+    struct user parent = stamped;
+    parent.is_monitor = parent.may_delegate = true;
+    parent.ttl_ms = HOUR_MS;
+    add_user("pay", parent);
+    add_user("pay/ci", (struct user){.is_https_only = true});
+    struct user narrowed = stamped;
+    narrowed.given = USER_RIGHTS | USER_QUOTA;
+    narrowed.quota_bytes = 4096;
+    user_pack_change(&change, &narrowed);
+    APPLY("token_set", CS_UPDATED,
+          .op = {.number = OP_TOKEN_SET,
+                 .key = TEXT("pay"),
+                 .value = view_of_buffer(&change)});
+    user_pack_uses(&uses, &(struct user_uses){stamped.created_ms + 1, 1, {id_of("pay")}});
+    APPLY("token_use", CS_OK,
+          .op = {.number = OP_TOKEN_USE, .value = view_of_buffer(&uses)});
+    save();
+    buffer_fini(&change);
+    buffer_fini(&uses);
+}
+
 /* In a state of its own, whose records are few. */
 static void write_suspension(void)
 {
@@ -599,6 +627,7 @@ static int make_samples(void **state)
           .generation = GENERATION_ANY);
     print_numbers(LEVEL_6_STATUSES, CS_STATUS_COUNT, LEVEL_6_CAUSES, CAUSES);
     write_suspension();
+    write_token_terms();
     kv_destroy(&samples.kv);
     return 0;
 }

@@ -37,6 +37,8 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_TOKEN_ADD] = ADMIN,
     [OP_TOKEN_RM] = ADMIN,
     [OP_TOKEN_CONFIRM] = ADMIN,
+    [OP_TOKEN_SET] = ADMIN,
+    [OP_TOKEN_USE] = ADMIN, // the decoder of requests refuses it
     [OP_TOKENS] = ADMIN,
     [OP_COMPACT] = ADMIN,
     [OP_ERASE] = ADMIN,
@@ -62,15 +64,16 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_CLUSTER] = NOBODY | USERS,
 };
 
-/* A refusal of a known user, or of a caller without a credential, comes at once. */
+/* A refusal comes at the latest after a read barrier. */
 static enum cs_status find_refusal(const char *name, uint32_t number)
 {
     struct request request =
         number == OP_TXN
             ? secure_txn(name, "{'then':[['put','k','v']]}")
             : secure_request(name, number, op_takes(number, TAKES_KEY) ? "k" : "");
-    const struct nodes_answer *answer =
-        nodes_answer_to(secure.nodes, secure_send(secure.leader, request));
+    const uint64_t ticket = secure_send(secure.leader, request);
+    nodes_run(secure.nodes, 10);
+    const struct nodes_answer *answer = nodes_answer_to(secure.nodes, ticket);
     enum cs_status status = answer != NULL ? answer->reply.result.status : CS_OK;
     return status == CS_UNAUTHORIZED || status == CS_FORBIDDEN ? status : CS_OK;
 }
@@ -90,6 +93,13 @@ static void try_all_callers(uint32_t number)
     }
 }
 
+static void forget_answers(void)
+{
+    while (secure.nodes->answer_count > 0) {
+        buffer_fini(&secure.nodes->answers[--secure.nodes->answer_count].value);
+    }
+}
+
 static void every_operation_admits_exactly_its_callers(void **state)
 {
     (void)state;
@@ -100,6 +110,7 @@ static void every_operation_admits_exactly_its_callers(void **state)
     for (uint32_t number = 0; number < OP_NUMBERS; number++) {
         if (op_exists(number) && number != OP_CANCEL) { // that has no response
             try_all_callers(number);
+            forget_answers();
         }
     }
 }

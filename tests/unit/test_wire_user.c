@@ -147,7 +147,8 @@ static void grants_are_limited_in_number_and_length(void **state)
 static void a_name_is_safe_in_a_path_and_a_log_and_is_not_root(void **state)
 {
     (void)state;
-    static const char *const BAD[] = {"",    "..",  "-x",       "a/b",
+    static const char *const BAD[] = {"",    "..",  "-x",       "a/b/c",
+                                      "a/",  "/a",  "a/..",     "a/confirm",
                                       "a b", "a\n", "\xc3\xa4", "root"};
     char longest[LIMIT_USER_NAME_BYTES + 1];
     memset(longest, 'a', sizeof longest);

@@ -1,5 +1,5 @@
 /*
- * token.c - `consens token add|ls|rm|confirm|root|new` and `consens whoami`.
+ * token.c - `consens token add|set|ls|rm|confirm|root|new` and `consens whoami`.
  *
  * The command generates a new token's secret itself, or reads it from a file, and sends only
  * its digests.
@@ -8,12 +8,14 @@
 #include "base/fs/files.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/output.h"
 #include "cli/remote/input.h"
 #include "cli/remote/remote.h"
 #include "cli/terminal/table.h"
+#include "cli/terminal/terminal.h"
 #include "client/client.h"
 #include "client/request.h"
 #include "protocol/wire/in_json.h"
@@ -23,6 +25,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -61,34 +64,102 @@ static bool put_grants(const json_t *user, const char *word, struct cs_buffer *r
     return is_valid;
 }
 
-/* Appends a line like `web  read "config/", write "web/", monitor`. */
-static bool put_user(const json_t *user, struct table *table)
+/* False: the user has no such time. */
+static bool read_time(const json_t *user, const char *word, uint64_t *out_s)
 {
-    struct cs_buffer *out = &table->rows;
-    static const char *const FLAGS[] = {"monitor", "admin", "https_only"};
-    const json_t *name = json_object_get(user, "name");
-    struct cs_buffer rights = {0};
-    size_t start = out->bytes;
+    const json_t *text = json_object_get(user, word);
+    return json_is_string(text) && timestamp_parse(in_json_view(text), out_s);
+}
+
+static bool put_rights(const json_t *user, struct cs_buffer *rights)
+{
+    static const char *const FLAGS[] = {"monitor", "admin", "https_only", "delegate",
+                                        "limited_by_parent"};
+    uint64_t expires_s = 0;
     if (json_is_true(json_object_get(user, "suspended"))) {
-        text_append(&rights, "suspended");
+        put_right(rights, "suspended");
     }
-    bool is_valid = json_is_object(user) && in_json_is_text(name) &&
-                    put_grants(user, "read", &rights) &&
-                    put_grants(user, "write", &rights) &&
-                    put_grants(user, "roles", &rights);
+    if (read_time(user, "expires", &expires_s) && expires_s < (uint64_t)time(NULL)) {
+        put_right(rights, "expired");
+    }
+    bool is_valid = put_grants(user, "read", rights) &&
+                    put_grants(user, "write", rights) &&
+                    put_grants(user, "roles", rights);
     for (size_t i = 0; i < sizeof FLAGS / sizeof *FLAGS; i++) {
         const json_t *flag = json_object_get(user, FLAGS[i]);
         is_valid = is_valid && (flag == NULL || json_is_boolean(flag));
         if (json_is_true(flag)) {
-            put_right(&rights, FLAGS[i]);
+            put_right(rights, FLAGS[i]);
         }
     }
+    text_append(rights, rights->bytes > 0 ? "" : "no rights");
+    return is_valid;
+}
+
+/* Here and below: appends a cell, which is rounded for a terminal and exact for a pipe. */
+static void put_time(const json_t *user, const char *word, struct table *table)
+{
+    const uint64_t now_s = (uint64_t)time(NULL);
+    uint64_t time_s = 0;
+    if (!read_time(user, word, &time_s)) {
+        text_append(&table->rows, "-\t");
+    } else if (table->heading == NULL) {
+        text_format(&table->rows, "%s\t", timestamp_format(time_s, 0).text);
+    } else if (time_s > now_s) {
+        text_format(&table->rows, "in %s\t",
+                    terminal_duration((time_s - now_s) * 1000).text);
+    } else {
+        text_format(&table->rows, "%s ago\t",
+                    terminal_duration((now_s - time_s) * 1000).text);
+    }
+}
+
+static void put_size(const json_t *user, const char *word, struct table *table)
+{
+    const json_t *number = json_object_get(user, word);
+    const uint64_t bytes = (uint64_t)json_integer_value(number);
+    if (!json_is_integer(number)) {
+        text_append(&table->rows, "-");
+    } else if (table->heading == NULL) {
+        text_append_u64(&table->rows, bytes);
+    } else {
+        text_append(&table->rows, terminal_bytes(bytes).text);
+    }
+    text_append(&table->rows, "\t");
+}
+
+static void put_details(const json_t *user, struct table *table)
+{
+    const json_t *origin = json_object_get(user, "created_by");
+    put_time(user, "expires", table);
+    put_time(user, "created", table);
+    escape_append(&table->rows,
+                  json_is_string(origin) ? in_json_view(origin) : view_of_text("-"));
+    text_append(&table->rows, "\t");
+    put_time(user, "last_used", table);
+    put_size(user, "used_bytes", table);
+    put_size(user, "quota_bytes", table);
+}
+
+/* Appends a line like `web  read "config/", write "web/", monitor`. */
+static bool put_user(const json_t *user, bool is_long, struct table *table)
+{
+    struct cs_buffer *out = &table->rows;
+    const json_t *name = json_object_get(user, "name");
+    const bool has_tabs = table->heading != NULL || is_long;
+    struct cs_buffer rights = {0};
+    size_t start = out->bytes;
+    bool is_valid =
+        json_is_object(user) && in_json_is_text(name) && put_rights(user, &rights);
     escape_append(out, json_is_null(name) ? view_of_text("-") : in_json_view(name));
     do {
-        text_append(out, table->heading != NULL ? "\t" : " ");
-    } while (table->heading == NULL && out->bytes - start < NAME_COLUMN);
-    text_append(&rights, rights.bytes > 0 ? "\n" : "no rights\n");
+        text_append(out, has_tabs ? "\t" : " ");
+    } while (!has_tabs && out->bytes - start < NAME_COLUMN);
+    if (is_long) {
+        put_details(user, table);
+    }
     buffer_append(out, rights.data, rights.bytes);
+    text_append(out, "\n");
     buffer_fini(&rights);
     return is_valid;
 }
@@ -102,13 +173,16 @@ static void print_json(const struct remote *remote, const struct consens_answer 
 /* Prints the JSON itself if it cannot be parsed, so that no token is ever left out. */
 static void print_users(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct table table = table_of("NAME\tRIGHTS");
+    const bool is_long = remote->shows_all;
+    struct table table = table_of(
+        is_long ? "NAME\tEXPIRES\t?CREATED\tCREATED BY\tLAST USED\t>USED\t>QUOTA\tRIGHTS"
+                : "NAME\tRIGHTS");
     json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
     const json_t *users = json_object_get(body, "tokens");
-    bool is_read =
-        remote->operation == OP_WHOAMI ? put_user(body, &table) : json_is_array(users);
+    bool is_read = remote->operation == OP_WHOAMI ? put_user(body, is_long, &table)
+                                                  : json_is_array(users);
     for (size_t i = 0; is_read && i < json_array_size(users); i++) {
-        is_read = put_user(json_array_get(users, i), &table);
+        is_read = put_user(json_array_get(users, i), is_long, &table);
     }
     if (is_read) {
         table_print(&table);
@@ -147,34 +221,77 @@ static void add_grants(struct user *user, const struct cli_list *prefixes, bool 
     }
 }
 
-static consens_request_t *request_add(const char *name,
-                                      const struct token_rights *rights,
-                                      const struct token *token)
+static bool has_rights(const struct token_rights *rights)
+{
+    return rights->read.count > 0 || rights->write.count > 0 || rights->is_monitor ||
+           rights->is_admin;
+}
+
+/* The terms that the options give. Here and below, false: an error was printed. */
+static bool read_terms(const struct token_rights *rights, struct user *out_user)
+{
+    static const struct value_rule TTL = {VALUE_DURATION, 1, USER_TTL_MS_MAX, 0};
+    static const struct value_rule QUOTA = {VALUE_BYTES, 0, INT64_MAX, 0};
+    const bool is_endless = rights->ttl != NULL && strcmp(rights->ttl, "never") == 0;
+    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
+        log_message(
+            "consens token: a token has at most %d prefixes; use shorter ones that "
+            "cover several",
+            LIMIT_USER_GRANTS);
+        return false;
+    }
+    *out_user = (struct user){
+        .is_https_only = rights->is_https_only,
+        .is_monitor = rights->is_monitor,
+        .is_admin = rights->is_admin,
+        .may_delegate = rights->may_delegate && !rights->ends_delegate,
+        .replaces = rights->replaces,
+        .given = (has_rights(rights) ? USER_RIGHTS : 0) |
+                 (rights->ttl != NULL ? USER_TTL : 0) |
+                 (rights->may_delegate || rights->ends_delegate ? USER_DELEGATE : 0) |
+                 (rights->quota != NULL ? USER_QUOTA : 0)};
+    add_grants(out_user, &rights->read, false);
+    add_grants(out_user, &rights->write, true);
+    return (is_endless ||
+            cli_read_number("token", "ttl", rights->ttl, TTL, &out_user->ttl_ms)) &&
+           cli_read_number("token", "quota", rights->quota, QUOTA,
+                           &out_user->quota_bytes);
+}
+
+static consens_request_t *request_add(struct user user, const struct token *token)
 {
     struct cs_buffer value = {0};
-    struct user user = {.digests = token_digests_of(token),
-                        .is_https_only = rights->is_https_only,
-                        .is_monitor = rights->is_monitor,
-                        .is_admin = rights->is_admin,
-                        .replaces = rights->replaces};
-    add_grants(&user, &rights->read, false);
-    add_grants(&user, &rights->write, true);
+    user.digests = token_digests_of(token);
     user_pack(&value, &user);
-    consens_request_t *request =
-        request_of(OP_TOKEN_ADD, name, strlen(name), value.data, value.bytes);
+    consens_request_t *request = request_of(OP_TOKEN_ADD, user.name.data, user.name.bytes,
+                                            value.data, value.bytes);
     consens_request_set_timeout(request, ADD_TIMEOUT_MS);
     buffer_fini(&value);
     return request;
 }
 
-static int add(const struct remote *remote, const char *name)
+static int set(const struct remote *remote, const struct user *change)
 {
-    const struct token_rights *rights = &remote->rights;
+    struct cs_buffer value = {0};
+    if (change->given == 0) {
+        log_message("consens token set: give the new rights, --ttl, --delegate, "
+                    "--no-delegate or --quota");
+        return CLI_USAGE;
+    }
+    user_pack_change(&value, change);
+    consens_request_t *request = request_of(OP_TOKEN_SET, change->name.data,
+                                            change->name.bytes, value.data, value.bytes);
+    buffer_fini(&value);
+    return remote_run(remote, request, remote_print_word, remote_print_json);
+}
+
+static int add(const struct remote *remote, const char *name, const struct user *user)
+{
     const uint8_t unknown[CURVE_KEY_BYTES] = {0};
     struct token token = token_generate(unknown);
     consens_client_t *client = NULL;
     consens_future_t *future = NULL;
-    int code = remote_call(remote, request_add(name, rights, &token), &client, &future);
+    int code = remote_call(remote, request_add(*user, &token), &client, &future);
     code = code == CLI_OK ? remote_check(remote, consens_future_get(future)) : code;
     consens_future_destroy(&future);
     if (code == CLI_OK) {
@@ -237,14 +354,14 @@ static bool read_declared(const char *path, struct token *out_token)
     return is_read;
 }
 
-static int declare(const struct remote *remote, const char *name)
+static int declare(const struct remote *remote, const struct user *user)
 {
     struct token token;
     if (!read_declared(remote->rights.from, &token)) {
         return CLI_USAGE;
     }
-    return remote_run(remote, request_add(name, &remote->rights, &token),
-                      remote_print_word, remote_print_json);
+    return remote_run(remote, request_add(*user, &token), remote_print_word,
+                      remote_print_json);
 }
 
 static int print_root(const struct remote *remote)
@@ -288,33 +405,29 @@ static int confirm(struct remote *remote, const struct cli_arguments *names)
 
 /* ---- the commands ------------------------------------------------------------------ */
 
-enum subcommand { ADD, LS, RM, CONFIRM, ROOT, NEW, SUBCOMMANDS };
+enum subcommand { ADD, SET, LS, RM, CONFIRM, ROOT, NEW, SUBCOMMANDS };
 
-static const char *const NAMES[SUBCOMMANDS] = {"add",     "ls",   "rm",
+static const char *const NAMES[SUBCOMMANDS] = {"add",     "set",  "ls", "rm",
                                                "confirm", "root", "new"};
 
-static bool has_rights(const struct token_rights *rights)
+/* Why the subcommand refuses these options, or NULL. */
+static const char *find_bad_option(enum subcommand subcommand,
+                                   const struct remote *remote)
 {
-    return rights->read.count > 0 || rights->write.count > 0 || rights->is_monitor ||
-           rights->is_admin || rights->is_https_only;
-}
-
-/* Here and below, false: an error was printed. */
-static bool check_add(const struct token_rights *rights)
-{
-    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
-        log_message(
-            "consens token: a token has at most %d prefixes; use shorter ones that "
-            "cover several",
-            LIMIT_USER_GRANTS);
-        return false;
+    const struct token_rights *rights = &remote->rights;
+    if (subcommand != ADD && subcommand != SET &&
+        (has_rights(rights) || rights->may_delegate || rights->ends_delegate ||
+         rights->ttl != NULL || rights->quota != NULL)) {
+        return "only \"token add\" and \"token set\" take rights, --ttl and --quota";
+    }
+    if (subcommand != ADD &&
+        (rights->from != NULL || rights->replaces || rights->is_https_only)) {
+        return "only \"token add\" takes --from and --replace, and --https-only";
     }
     if (rights->replaces && rights->from == NULL) {
-        log_message("consens token add: --replace needs --from FILE, with a token of "
-                    "\"consens token new\"");
-        return false;
+        return "--replace needs --from FILE, with a token of \"consens token new\"";
     }
-    return true;
+    return subcommand != LS && remote->shows_all ? "only \"token ls\" takes -l" : NULL;
 }
 
 static bool check_names(const char *command, const struct cli_arguments *names)
@@ -334,15 +447,11 @@ static bool check_arguments(enum subcommand subcommand,
                             const struct cli_arguments *arguments,
                             const struct remote *remote)
 {
-    const struct token_rights *rights = &remote->rights;
+    const char *bad_option = find_bad_option(subcommand, remote);
     char command[32];
     (void)snprintf(command, sizeof command, "token %s", NAMES[subcommand]);
-    if (subcommand != ADD && has_rights(rights)) {
-        log_message("consens %s: only \"token add\" takes rights", command);
-        return false;
-    }
-    if (subcommand != ADD && (rights->from != NULL || rights->replaces)) {
-        log_message("consens %s: only \"token add\" takes --from and --replace", command);
+    if (bad_option != NULL) {
+        log_message("consens %s: %s", command, bad_option);
         return false;
     }
     for (int i = 0; i < arguments->count; i++) {
@@ -362,11 +471,11 @@ static bool check_arguments(enum subcommand subcommand,
         }
         return check_names(command, arguments);
     }
-    if (subcommand != ADD && subcommand != RM) {
+    if (subcommand != ADD && subcommand != SET && subcommand != RM) {
         return cli_allow_arguments(command, arguments, 0, "it takes only options");
     }
     return cli_require_argument(command, arguments, "name") &&
-           check_names(command, arguments) && check_add(rights);
+           check_names(command, arguments);
 }
 
 /* A node of 0.10.0 would grant any prefix. */
@@ -392,7 +501,9 @@ int cli_run_token(struct remote *remote)
         return cli_reject_subcommand(remote->command, given, NAMES, SUBCOMMANDS);
     }
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
+    struct user user;
     if (!check_arguments(subcommand, &rest, remote) ||
+        !read_terms(&remote->rights, &user) ||
         !check_grants(remote, &remote->rights.read) ||
         !check_grants(remote, &remote->rights.write)) {
         return CLI_USAGE;
@@ -421,10 +532,14 @@ int cli_run_token(struct remote *remote)
         return confirm(remote, &rest);
     }
     const char *name = rest.values[0];
-    if (remote->rights.from != NULL) {
-        return declare(remote, name);
+    user.name = view_of_text(name);
+    if (subcommand == SET) {
+        return set(remote, &user);
     }
-    return subcommand == ADD ? add(remote, name)
+    if (remote->rights.from != NULL) {
+        return declare(remote, &user);
+    }
+    return subcommand == ADD ? add(remote, name, &user)
                              : remote_run(remote, remote_request(OP_TOKEN_RM, name),
                                           remote_print_word, remote_print_json);
 }
@@ -442,11 +557,30 @@ const struct cli_option cli_token_options[] = {
      "everything, including tokens, backups and leadership"},
     {"https-only", NULL, FIELD(rights.is_https_only),
      "deny the token the client port, and thus this program"},
+    {.help =
+         "\n"
+         "set replaces all rights if one is given. It changes these only if given:\n"},
+    {"ttl", "TIME", FIELD(rights.ttl),
+     "expire after TIME, such as 90d, or never; a child: 24h"},
+    {"delegate", NULL, FIELD(rights.may_delegate),
+     "manage children NAME/CHILD, within its own rights"},
+    {"no-delegate", NULL, FIELD(rights.ends_delegate), "no longer manage them"},
+    {"quota", "SIZE", FIELD(rights.quota),
+     "bound the data of NAME and its children; 0: no bound"},
     {.help = "\n"
              "With a token of \"token new\", add can be repeated:\n"},
     {"from", "FILE", FIELD(rights.from), "read the token from FILE; - is stdin"},
     {"replace", NULL, FIELD(rights.replaces),
      "replace NAME if its token or its rights differ"},
+    {.help = "\n"},
+    {"long", NULL, FIELD(shows_all), .letter = 'l',
+     .help = "for ls: also the expiry, origin, last use and data"},
+    {0},
+};
+
+const struct cli_option cli_whoami_options[] = {
+    {"long", NULL, FIELD(shows_all), .letter = 'l',
+     .help = "also show the expiry, origin, last use and data"},
     {0},
 };
 

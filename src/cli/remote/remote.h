@@ -17,7 +17,7 @@
 #include <consens/client.h>
 #include <jansson.h>
 
-struct token_rights { // the options of `token add`
+struct token_rights { // the options of `token add` and `token set`
     struct cli_list read;
     struct cli_list write;
     bool is_monitor;
@@ -25,6 +25,10 @@ struct token_rights { // the options of `token add`
     bool is_https_only;
     const char *from; // the file of a declared token
     bool replaces;
+    bool may_delegate;
+    bool ends_delegate;
+    const char *ttl;
+    const char *quota;
 };
 
 struct keep_options { // of `member keep`

@@ -1,6 +1,7 @@
 #include "engine/kv/etcd.h"
 
 #include "engine/kv/auth/account_rights.h"
+#include "engine/kv/auth/token_rights.h"
 #include "engine/kv/state.h"
 
 static bool is_admin(const struct kv *kv, uint64_t id)
@@ -43,6 +44,14 @@ static bool may_share(const struct kv *kv, uint64_t id, const struct lease *leas
            (!lease_find_prefix(lease, &prefix) || user_is_granted(user, prefix, true));
 }
 
+/* A lease must not keep a lock alive that its user has lost the right to (U20). */
+static bool is_beyond_rights(const struct kv *kv, uint64_t id, const struct lease *lease)
+{
+    const struct user *user = users_find_id(&kv->users, id);
+    return user != NULL && user_may_have_lost_rights(user) &&
+           !token_covers_lease(user, lease);
+}
+
 enum kv_reason
 kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *out_lease)
 {
@@ -56,6 +65,9 @@ kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *
     }
     if (lease->terms.user != user && !is_admin(kv, user) && !may_share(kv, user, lease)) {
         return REASON_LEASE_FOREIGN;
+    }
+    if (is_beyond_rights(kv, user, lease)) {
+        return REASON_LEASE_BEYOND_RIGHTS;
     }
     *out_lease = lease->terms;
     return REASON_NONE;

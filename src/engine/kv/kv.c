@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "engine/kv/auth/auth_commands.h"
+#include "engine/kv/auth/token_commands.h"
 #include "engine/kv/etcd.h"
 #include "engine/kv/memory/compact.h"
 #include "engine/kv/pace.h"
@@ -12,7 +13,6 @@
 #include "engine/kv/txn/conditions.h"
 #include "engine/kv/txn/operations.h"
 #include "engine/kv/txn/txn.h"
-#include "protocol/wire/user.h"
 
 #include <stdlib.h>
 
@@ -204,42 +204,6 @@ static void apply_idempotent(struct kv *kv,
     }
 }
 
-static void
-add_user(struct kv *kv, const struct operation *operation, struct response *out_response)
-{
-    struct user user;
-    // protocol/wire/client_request.c has refused such a request, with the reason.
-    struct error ignored;
-    if (!user_unpack(operation->key, operation->value, &user, &ignored)) {
-        out_response->result.status = CS_MALFORMED;
-        return;
-    }
-    kv_raise_level(kv, user_level(operation->value));
-    if (kv_account_by_name(kv, user.name) != NULL) { // a certificate's CN would name both
-        out_response->result.status = reason_status(REASON_NAME_IN_USE);
-        out_response->trace.cause = REASON_NAME_IN_USE;
-        return;
-    }
-    const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, user.name);
-    uint64_t former_id = namesake != NULL ? namesake->id : 0;
-    out_response->result.status = users_add(&kv->users, &user, kv->revision);
-    if (out_response->result.status == CS_UPDATED) {
-        sessions_end_user(&kv->sessions, former_id);
-    }
-    out_response->trace.cause = (uint8_t)users_cause_of(out_response->result.status);
-}
-
-/* The user's stored responses are unreachable from now on, and expire by themselves. */
-static enum cs_status remove_user(struct kv *kv, struct cs_view name)
-{
-    uint64_t id = users_remove(&kv->users, name);
-    if (id == 0) {
-        return CS_NOT_FOUND;
-    }
-    sessions_end_user(&kv->sessions, id);
-    return CS_DELETED;
-}
-
 /* A command implies its level. That only matters in old logs: new ones begin with a level (K3). */
 static void apply(struct kv *kv,
                   const struct command *command,
@@ -252,13 +216,8 @@ static void apply(struct kv *kv,
     if (command->op.number == OP_SESSION) {
         out_response->result.status = CS_OK;
         out_response->session = sessions_open(&kv->sessions, command->user, time_ms);
-    } else if (command->op.number == OP_TOKEN_ADD) {
-        add_user(kv, &command->op, out_response);
-    } else if (command->op.number == OP_TOKEN_RM) {
-        out_response->result.status = remove_user(kv, command->op.key);
-    } else if (command->op.number == OP_TOKEN_CONFIRM) {
-        kv_raise_level(kv, LEVEL_SUSPENDED_TOKENS);
-        out_response->result.status = users_confirm(&kv->users, command->op.key);
+    } else if (op_changes_users(command->op.number)) {
+        token_commands_apply(kv, &command->op, out_response);
     } else if (command->op.number == OP_ERASE) {
         kv_raise_level(kv, LEVEL_ERASE);
         state_erase(kv, command->op.key);
@@ -302,9 +261,9 @@ static void write_in_session(struct kv *kv,
         return;
     case SESSION_REPLAY:
         out_response->is_replay = true;
-        if (command->op.number == OP_TOKEN_ADD) {
-            out_response->trace.cause =
-                (uint8_t)users_cause_of(out_response->result.status);
+        if (op_changes_users(command->op.number)) {
+            out_response->trace.cause = (uint8_t)token_commands_cause_of(
+                command->op.number, out_response->result.status);
         }
         return;
     case SESSION_STALE:
@@ -486,6 +445,11 @@ uint64_t kv_user_count(const struct kv *kv)
 uint64_t kv_suspended_user_count(const struct kv *kv)
 {
     return kv->users.suspended_count;
+}
+
+uint64_t kv_next_user_expiry_ms(const struct kv *kv, uint64_t unix_ms)
+{
+    return users_next_expiry_ms(&kv->users, unix_ms);
 }
 
 uint64_t kv_user_removals(const struct kv *kv)

@@ -223,7 +223,9 @@ const struct user *kv_user_by_id(const struct kv *kv, uint64_t id);
 const struct user *kv_user_after(const struct kv *kv, struct cs_view name);
 uint64_t kv_user_count(const struct kv *kv);
 uint64_t kv_suspended_user_count(const struct kv *kv);
-/* The number of users that were ever removed. */
+/* The first Unix time after this one at which a user expires; UINT64_MAX: there is none. */
+uint64_t kv_next_user_expiry_ms(const struct kv *kv, uint64_t unix_ms);
+/* The number of times that a user was removed, or changed by token_set. */
 uint64_t kv_user_removals(const struct kv *kv);
 
 /* etcd's API refuses revisions before this one. 0: it refuses none. */

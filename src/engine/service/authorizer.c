@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "engine/service/access/inherited_leases.h"
+#include "engine/service/access/new_users.h"
 #include "engine/service/access/rights.h"
 #include "engine/service/members/unavailability.h"
 #include "protocol/wire/branches.h"
@@ -56,8 +57,9 @@ static const char *explain_denial(const struct authorizer *authorizer,
     if (kind == DENIAL_UNDECIDED) {
         return UNDECIDED;
     }
-    if (callers_is_suspended(authorizer->callers, caller)) {
-        return USER_SUSPENDED;
+    const char *lapse = callers_find_lapse(authorizer->callers, caller);
+    if (lapse != NULL) {
+        return lapse;
     }
     if (caller->kind == CREDENTIAL_NAME && kind != DENIAL_MISSING) {
         return has_tokens ? UNKNOWN_NAME : UNKNOWN_ACCOUNT;
@@ -257,7 +259,10 @@ static bool has_rights(const struct user *user,
     return rights_suffice(user, &get, branches, out_missing);
 }
 
-/* Another node may have granted the right. False: the request is postponed, or has its response. */
+/*
+ * Another node may have granted the right. False: the request is postponed, or has its response. A
+ * token's rights seldom grow, so it gets its 403 also if no barrier is to be had.
+ */
 static bool is_refusal_final(struct authorizer *authorizer,
                              const struct requester *from,
                              const struct request *request,
@@ -266,7 +271,8 @@ static bool is_refusal_final(struct authorizer *authorizer,
     if (await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS)) {
         return false;
     }
-    if (attempt == ATTEMPT_CONFIRMED || request_is_local(request)) {
+    if (attempt == ATTEMPT_CONFIRMED || request_is_local(request) ||
+        from->identity.generation == 0) {
         return true;
     }
     authorizer->callers->denials[DENIAL_UNDECIDED]++;
@@ -298,8 +304,7 @@ static bool check_rights(struct authorizer *authorizer,
         is_logged = is_logged && !txn_only_reads(&branches);
     }
     if (user != NULL && !has_rights(user, request, &branches, &missing)) {
-        if (user->account == NULL ||
-            is_refusal_final(authorizer, from, request, attempt)) {
+        if (is_refusal_final(authorizer, from, request, attempt)) {
             forbid(authorizer, from, &subject, &missing);
         }
         return false;
@@ -432,8 +437,15 @@ static bool check_user(struct authorizer *authorizer,
     // Root's token is not in the state. Any caller but an admin is refused below.
     bool must_confirm =
         bypasses_log(request) && user->is_admin && from->identity.root == 0;
-    return (!must_confirm || is_confirmed(authorizer, from, request, attempt)) &&
-           check_rights(authorizer, from, request, user, attempt);
+    callers_note_use(authorizer->callers, user);
+    if ((must_confirm && !is_confirmed(authorizer, from, request, attempt)) ||
+        !check_rights(authorizer, from, request, user, attempt)) {
+        return false;
+    }
+    if (op_changes_users(request->command.op.number)) {
+        new_users_stamp(authorizer->callers, user, request, authorizer->stamped);
+    }
+    return true;
 }
 
 /* A shortcut for the requests on keys, for which check_anonymous() would do nothing. */

@@ -9,7 +9,7 @@
  *
  * A credential that this node's state lacks may be a token that was just created. It is unknown
  * only once a read barrier has passed that began after the request arrived (U2). Likewise,
- * a refusal that depends on accounts is repeated after such a barrier, and only then is final (U9).
+ * a refusal for lack of a right is repeated after such a barrier, and only then is final (U9, U20).
  * An order, a brake and `top` are allowed only after one (U15).
  *
  * Thread: engine only.
@@ -29,6 +29,8 @@ struct authorizer {
     struct audit *audit;
     struct postponed *postponed;
     struct branches_storage *storage; // scratch
+    uint8_t
+        stamped[USER_VALUE_BYTES_MAX]; // the value of the latest token_add or token_set
 };
 
 enum attempt {

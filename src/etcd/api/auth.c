@@ -33,7 +33,7 @@ finish_login(struct etcd_call *call, void *context, const struct response *respo
     pb__authenticate_response__init(&reply);
     reply.header = &call->header;
     reply.token = login->token;
-    if ((status == CS_UNAUTHORIZED && !view_is_text(response->detail, USER_SUSPENDED)) ||
+    if ((status == CS_UNAUTHORIZED && user_find_lapse(response->detail) == NULL) ||
         (status == CS_OK && !names_user(response->result.value, login->name))) {
         call_end(call, FAILURE_BAD_PASSWORD);
     } else if (call_check(call, response)) {

@@ -1,5 +1,5 @@
 /*
- * tokens.c - PUT, POST and DELETE /-/tokens/NAME, and POST /-/tokens/NAME/confirm. The worker
+ * tokens.c - PUT, POST, PATCH and DELETE /-/tokens/NAME, and POST /-/tokens/NAME/confirm. The worker
  * generates the secret and sends only its digests to the engine, so the reply is the only copy of a
  * token, unless the caller brings its own.
  */
@@ -98,10 +98,10 @@ static void put_outcome(struct exchange *exchange, enum cs_status status)
     exchange->reply.status = status_http(status);
 }
 
-// Leaves the token in the exchange, and its user in the notes.
-static bool pack_user(struct exchange *exchange, struct cs_view name)
+// Leaves the JSON as msgpack in the exchange's body, into which the user points.
+static bool
+read_user(struct exchange *exchange, struct cs_view name, struct user *out_user)
 {
-    struct user user;
     struct error error;
     if (!check_name(exchange, name)) {
         return false;
@@ -111,8 +111,18 @@ static bool pack_user(struct exchange *exchange, struct cs_view name)
                       "the body is empty: send the rights as JSON, such as "
                       "{\"write\":[\"web/\"]}");
     }
-    if (!user_read_json(name, exchange->request->body, &exchange->body, &user, &error)) {
-        return refuse_malformed(exchange, &error);
+    return user_read_json(name, exchange->request->body, &exchange->body, out_user,
+                          &error) ||
+           refuse_malformed(exchange, &error);
+}
+
+// Leaves the token in the exchange, and its user in the notes.
+static bool pack_user(struct exchange *exchange, struct cs_view name)
+{
+    struct user user;
+    struct error error;
+    if (!read_user(exchange, name, &user)) {
+        return false;
     }
     exchange->is_declared = user.token_text.bytes > 0;
     if (!exchange->is_declared && user.replaces) {
@@ -151,11 +161,33 @@ bool tokens_serve_add(struct exchange *exchange)
     return true;
 }
 
-/* Removes or confirms a token. */
+// Leaves the value of token_set in the notes.
+static bool pack_change(struct exchange *exchange, struct operation operation)
+{
+    struct user change;
+    struct error error;
+    if (!read_user(exchange, operation.key, &change)) {
+        return false;
+    }
+    operation.value = view_of_buffer(&exchange->body);
+    if (!user_unpack_request(&operation, &change, &error)) { // it takes fewer fields
+        return refuse_malformed(exchange, &error);
+    }
+    exchange->notes.bytes = 0;
+    user_pack_change(&exchange->notes, &change);
+    return true;
+}
+
+/* Changes, removes or confirms a token. */
 bool tokens_serve_change(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
-    if (!check_name(exchange, request.command.op.key)) {
+    if (request.command.op.number == OP_TOKEN_SET) {
+        if (!exchange->call.is_open && !pack_change(exchange, request.command.op)) {
+            return false;
+        }
+        request.command.op.value = view_of_buffer(&exchange->notes);
+    } else if (!check_name(exchange, request.command.op.key)) {
         return false;
     }
     enum cs_status status = CS_OK;

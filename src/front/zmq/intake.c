@@ -65,14 +65,14 @@ static const char *find_bad_prefix(const struct operation *operation)
     if (!op_takes(operation->number, TAKES_SCOPE)) {
         return NULL;
     }
-    if (operation->number != OP_TOKEN_ADD) {
+    if (!op_changes_users(operation->number)) {
         return prefix_find_refusal((struct key_range){operation->key, operation->end},
                                    operation->scope);
     }
     struct user user;
     struct error ignored; // the decoder has checked the user
     const char *reason = NULL;
-    (void)user_unpack(operation->key, operation->value, &user, &ignored);
+    (void)user_unpack_request(operation, &user, &ignored);
     for (uint32_t i = 0; i < user.grant_count && reason == NULL; i++) {
         reason = prefix_find_refusal((struct key_range){.key = user.grants[i].prefix},
                                      operation->scope);

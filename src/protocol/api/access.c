@@ -1,14 +1,70 @@
 #include "protocol/api/access.h"
 
-bool user_is_granted(const struct user *user, struct cs_view key, bool is_write)
+const struct grant *
+user_find_grant(const struct user *user, struct cs_view key, bool is_write)
 {
     for (uint32_t i = 0; i < user->grant_count; i++) {
         const struct grant *grant = &user->grants[i];
         if ((grant->may_write || !is_write) && view_begins_with(key, grant->prefix)) {
-            return true;
+            return grant;
         }
     }
-    return false;
+    return NULL;
+}
+
+bool user_includes(const struct user *user, const struct user *other)
+{
+    bool includes = !other->is_admin && (user->is_monitor || !other->is_monitor);
+    for (uint32_t i = 0; includes && i < other->grant_count; i++) {
+        const struct grant *grant = &other->grants[i];
+        includes = user_find_grant(user, grant->prefix, grant->may_write) != NULL;
+    }
+    return includes || user->is_admin;
+}
+
+/* The user's parent if that limits its rights, else NULL. */
+static const struct user *limit_of(const struct user *user)
+{
+    return user->parent != NULL && !user->parent->is_admin ? user->parent : NULL;
+}
+
+bool user_is_granted(const struct user *user, struct cs_view key, bool is_write)
+{
+    const struct user *limit = limit_of(user);
+    return user_find_grant(user, key, is_write) != NULL &&
+           (limit == NULL || user_find_grant(limit, key, is_write) != NULL);
+}
+
+bool user_may_monitor(const struct user *user)
+{
+    const struct user *limit = limit_of(user);
+    return user->is_admin || (user->is_monitor && (limit == NULL || limit->is_monitor));
+}
+
+bool user_is_suspended(const struct user *user)
+{
+    return user->is_suspended || (user->parent != NULL && user->parent->is_suspended);
+}
+
+uint64_t user_expires_ms(const struct user *user)
+{
+    uint64_t limit_ms = user->parent != NULL ? user->parent->expires_ms : 0;
+    return limit_ms != 0 && (user->expires_ms == 0 || limit_ms < user->expires_ms)
+               ? limit_ms
+               : user->expires_ms;
+}
+
+bool user_has_expired(const struct user *user, uint64_t unix_ms)
+{
+    uint64_t expires_ms = user_expires_ms(user);
+    return expires_ms != 0 && unix_ms >= expires_ms;
+}
+
+const char *user_find_lapse(struct cs_view message)
+{
+    return view_is_text(message, USER_SUSPENDED) ? USER_SUSPENDED
+           : view_is_text(message, USER_EXPIRED) ? USER_EXPIRED
+                                                 : NULL;
 }
 
 struct cs_view user_parent_name(struct cs_view name)
@@ -48,6 +104,8 @@ static bool has_grants_of(const struct user *user, const struct user *other)
 bool user_has_same_rights(const struct user *left, const struct user *right)
 {
     return left->is_admin == right->is_admin && left->is_monitor == right->is_monitor &&
+           left->may_delegate == right->may_delegate && left->ttl_ms == right->ttl_ms &&
+           left->quota_bytes == right->quota_bytes &&
            left->is_https_only == right->is_https_only && has_grants_of(left, right) &&
            has_grants_of(right, left);
 }

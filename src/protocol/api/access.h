@@ -19,6 +19,10 @@
     "the token's user is suspended, because the cluster was restored from a backup. An " \
     "administrator lets it in again with consens token confirm"
 
+#define USER_EXPIRED                                                                     \
+    "the token has expired, or this node's clock is wrong. An administrator or the "     \
+    "token's parent extends it with consens token set --ttl, or adds a new one"
+
 enum { CREDENTIAL_BYTES = 32 }; // of a SHA-256 hash, and of a CURVE key
 
 enum credential_kind {
@@ -124,13 +128,35 @@ struct user {    // views are borrowed
 struct cs_view user_parent_name(struct cs_view name);
 
 bool user_has_same_token(const struct user *left, const struct user *right);
-/* Ignores the order of the grants, and repeated ones. */
+/* Also compares the TTL and the quota. Ignores the order of the grants, and repeated ones. */
 bool user_has_same_rights(const struct user *left, const struct user *right);
+
+/* True if `user` has each grant of `other`, and its monitor and admin. Parents do not count. */
+bool user_includes(const struct user *user, const struct user *other);
+/* One of the user's own grants that covers the key, or NULL. */
+const struct grant *
+user_find_grant(const struct user *user, struct cs_view key, bool is_write);
+
+/* ---- A child has only what its parent has too, at this moment (U19). ---- */
 
 /*
  * One test serves for keys and prefixes: if a prefix begins with a grant, so does each of its keys.
  * That includes the keys that `add` generates.
  */
 bool user_is_granted(const struct user *user, struct cs_view key, bool is_write);
+bool user_may_monitor(const struct user *user);
+bool user_is_suspended(const struct user *user);
+/* 0: never. */
+uint64_t user_expires_ms(const struct user *user);
+bool user_has_expired(const struct user *user, uint64_t unix_ms);
+
+/* False if the user has each right that it ever had, so no check needs to be repeated (U20). */
+static inline bool user_may_have_lost_rights(const struct user *user)
+{
+    return user->was_narrowed || user->parent != NULL;
+}
+
+/* USER_SUSPENDED or USER_EXPIRED if the message is that one, else NULL. */
+const char *user_find_lapse(struct cs_view message);
 
 #endif

@@ -23,7 +23,7 @@ enum op_kind {
 };
 
 enum op_right {   // the right that a secure cluster requires (access.h)
-    NEEDS_TOKENS, // admin, and a credential even while others may go without
+    NEEDS_TOKENS, // admin or delegate, and a credential even while others may go without
     NEEDS_ADMIN,
     NEEDS_MONITOR,
     NEEDS_BRANCHES, // the rights for every condition and operation of a transaction
@@ -177,14 +177,20 @@ enum op_target { // of an HTTP request
       RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
     X(TOKEN_RM, token_rm, 21, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                     \
       TAKES_KEY | TAKES_SESSION,                                                         \
-      RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)       \
+      RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)     \
     X(TOKEN_CONFIRM, token_confirm, 47, LEVEL_SUSPENDED_TOKENS, OP_IS_WRITE,             \
       NEEDS_TOKENS, TAKES_KEY | TAKES_SESSION,                                           \
       RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)       \
+    X(TOKEN_SET, token_set, 48, LEVEL_TOKEN_TERMS, OP_IS_WRITE, NEEDS_TOKENS,            \
+      TAKES_KEY | TAKES_VALUE | TAKES_SESSION | TAKES_SCOPE,                             \
+      RETURNS_STATUS, NO_STATE, HTTP("PATCH", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)      \
+    X(TOKEN_USE, token_use, 49, LEVEL_TOKEN_TERMS, OP_IS_WRITE, NEEDS_ADMIN,             \
+      TAKES_VALUE, /* only a node writes it */                                           \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(TOKENS, tokens, 22, LEVEL_BASE, OP_IS_READ, NEEDS_TOKENS, TAKES_NOTHING,           \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)         \
     X(WHOAMI, whoami, 23, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,            \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)
 #define ETCD_OPS(X) /* for etcd/api; README.md has their arguments and results */        \
     X(LEASE_GRANT, lease_grant, 24, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER,                 \
       TAKES_AMOUNT | TAKES_LEASE,                                                        \
@@ -314,10 +320,11 @@ static inline bool op_is_write(uint32_t number)
     return op_exists(number) && op_row_of(number)->kind == OP_IS_WRITE;
 }
 
-/* True for token_add, token_rm and token_confirm. */
+/* True for the writes of USER_OPS. */
 static inline bool op_changes_users(uint32_t number)
 {
-    return number == OP_TOKEN_ADD || number == OP_TOKEN_RM || number == OP_TOKEN_CONFIRM;
+    return number == OP_TOKEN_ADD || number == OP_TOKEN_RM ||
+           number == OP_TOKEN_CONFIRM || number == OP_TOKEN_SET || number == OP_TOKEN_USE;
 }
 
 /* True for MEMBER_OPS. */

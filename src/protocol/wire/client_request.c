@@ -136,9 +136,7 @@ static bool check_user(const struct operation *operation, char *out_reason)
 {
     struct user user;
     struct error error;
-    bool is_valid = operation->number == OP_TOKEN_ADD
-                        ? user_unpack(operation->key, operation->value, &user, &error)
-                        : user_check_key(operation->number, operation->key, &error);
+    bool is_valid = user_unpack_request(operation, &user, &error);
     if (!is_valid) {
         error.text[CLIENT_REASON_BYTES - 1] = '\0';
         memcpy(out_reason, error.text, strlen(error.text) + 1);

@@ -2,9 +2,13 @@
 
 #include "base/level.h"
 #include "base/text.h"
-#include "protocol/api/ops.h"
+#include "protocol/api/request.h"
+#include "protocol/api/token.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+
+#define USER_NO_CHANGE                                                                   \
+    "there is nothing to change: give the rights, the TTL, delegate or the quota"
 
 enum field {
     FIELD_READ,
@@ -48,21 +52,35 @@ static bool is_alphanumeric(uint8_t byte)
            (byte >= '0' && byte <= '9');
 }
 
-bool user_check_name(struct cs_view name, struct error *out_error)
+static bool is_simple_name(struct cs_view name)
 {
-    bool is_valid = name.bytes >= 1 && name.bytes <= LIMIT_USER_NAME_BYTES &&
-                    is_alphanumeric(name.data[0]);
+    bool is_valid = name.bytes >= 1 && is_alphanumeric(name.data[0]);
     for (size_t i = 1; is_valid && i < name.bytes; i++) {
         uint8_t byte = name.data[i];
         is_valid =
             is_alphanumeric(byte) || (byte != '\0' && strchr("._@-", byte) != NULL);
     }
-    if (!is_valid) {
+    return is_valid;
+}
+
+bool user_check_name(struct cs_view name, struct error *out_error)
+{
+    const struct cs_view parent = user_parent_name(name);
+    const bool is_child = parent.bytes > 0;
+    const struct cs_view own =
+        is_child ? view_of(name.data + parent.bytes + 1, name.bytes - parent.bytes - 1)
+                 : name;
+    if (name.bytes > LIMIT_USER_NAME_BYTES || !is_simple_name(own) ||
+        (is_child && !is_simple_name(parent))) {
         return error_set(
             out_error,
             "the name of a token has 1 to %d letters, digits or characters of "
-            "\"._@-\", and begins with a letter or a digit",
+            "\"._@-\", and begins with a letter or a digit; a child is PARENT/NAME",
             LIMIT_USER_NAME_BYTES);
+    }
+    if (is_child && view_is_text(own, "confirm")) {
+        return error_set(out_error, "no child can be named \"confirm\", because "
+                                    "/-/tokens/NAME/confirm confirms its parent");
     }
     return !view_is_text(name, USER_ROOT_NAME) ||
            error_set(out_error,
@@ -150,8 +168,22 @@ void user_pack(struct cs_buffer *out, const struct user *user)
 void user_pack_change(struct cs_buffer *out, const struct user *change)
 {
     struct writer_map map = writer_start_map(out);
+    if (change->token_text.bytes > 0) { // libconsens's token_add
+        writer_put_key(&map, WORDS[FIELD_TOKEN]);
+        writer_put_bytes(map.out, change->token_text);
+        put_flag(&map, FIELD_HTTPS_ONLY, change->is_https_only, false);
+    }
     put_terms(&map, change);
     writer_end_map(&map);
+}
+
+void user_pack_uses(struct cs_buffer *out, const struct user_uses *uses)
+{
+    writer_put_u64(out, uses->unix_ms);
+    writer_put_array(out, uses->count);
+    for (uint32_t i = 0; i < uses->count; i++) {
+        writer_put_u64(out, uses->ids[i]);
+    }
 }
 
 /* ---- unpacking: a function that returns false has set the error ---- */
@@ -325,7 +357,7 @@ static bool take_fields(struct cs_view bytes,
            error_set(
                out_error,
                "the rights of a token must be one %s, such as {\"write\":[\"web/\"]}",
-               known == OF_JSON ? "JSON object" : "msgpack map");
+               (known >> FIELD_HASH & 1) == 0 ? "JSON object" : "msgpack map");
 }
 
 bool user_unpack(struct cs_view name,
@@ -343,6 +375,59 @@ bool user_unpack(struct cs_view name,
     return (given >> FIELD_HASH & 1) != 0 ||
            error_set(out_error,
                      "\"hash\" is missing: give the SHA-256 of the token's secret");
+}
+
+bool user_unpack_change(struct cs_view name,
+                        struct cs_view value,
+                        struct user *out_change,
+                        struct error *out_error)
+{
+    uint32_t given = 0;
+    *out_change = (struct user){.name = name};
+    return user_check_name(name, out_error) &&
+           take_fields(value, OF_TERMS | OF_CLUSTER, &given, out_change, out_error);
+}
+
+bool user_unpack_uses(struct cs_view value, struct user_uses *out_uses)
+{
+    struct reader reader = reader_over(value, true);
+    out_uses->unix_ms = reader_take_u64(&reader, USER_TIME_MS_MAX);
+    out_uses->count = reader_take_array(&reader, 0, USER_USES_MAX);
+    for (uint32_t i = 0; i < out_uses->count; i++) {
+        out_uses->ids[i] = reader_take_u64(&reader, UINT64_MAX);
+    }
+    return reader_end(&reader);
+}
+
+bool user_unpack_request(const struct operation *operation,
+                         struct user *out_user,
+                         struct error *out_error)
+{
+    const bool is_add = operation->number == OP_TOKEN_ADD;
+    uint32_t given = 0;
+    *out_user = (struct user){.name = operation->key};
+    if (operation->number == OP_TOKEN_USE) {
+        return error_set(out_error, "only a node reports the use of tokens");
+    }
+    if (!user_check_key(operation->number, operation->key, out_error)) {
+        return false;
+    }
+    if (!op_takes(operation->number, TAKES_VALUE)) {
+        return true;
+    }
+    if (!take_fields(operation->value, is_add ? OF_VALUE | OF_JSON : OF_TERMS, &given,
+                     out_user, out_error)) {
+        return false;
+    }
+    if (!is_add) {
+        return given != 0 || error_set(out_error, USER_NO_CHANGE);
+    }
+    struct token token;
+    bool has_only_token =
+        out_user->token_text.bytes > 0 && (given & ~(uint32_t)OF_JSON) == 0;
+    return has_only_token
+               ? token_parse_declared(out_user->token_text, &token, out_error)
+               : user_unpack(operation->key, operation->value, out_user, out_error);
 }
 
 uint32_t user_level(struct cs_view value)
@@ -376,16 +461,15 @@ static void put_prefixes(struct json *json, const struct user *user, enum field 
     json_close_array(json);
 }
 
-void user_put_json(struct json *json, const struct user *user)
+void user_put_terms(struct json *json, const struct user *user)
 {
-    json_open_object(json, NULL);
     json_put_string(json, "name", user->name);
     put_prefixes(json, user, FIELD_READ);
     put_prefixes(json, user, FIELD_WRITE);
     json_put_bool(json, WORDS[FIELD_MONITOR], user->is_monitor);
     json_put_bool(json, WORDS[FIELD_ADMIN], user->is_admin);
     json_put_bool(json, WORDS[FIELD_HTTPS_ONLY], user->is_https_only);
-    if (user->is_suspended) {
+    if (user_is_suspended(user)) {
         json_put_bool(json, "suspended", true);
     }
     if (user->may_delegate) {
@@ -397,5 +481,11 @@ void user_put_json(struct json *json, const struct user *user)
     if (user->quota_bytes != 0) {
         json_put_u64(json, WORDS[FIELD_QUOTA], user->quota_bytes);
     }
+}
+
+void user_put_json(struct json *json, const struct user *user)
+{
+    json_open_object(json, NULL);
+    user_put_terms(json, user);
     json_close_object(json);
 }

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/work.h"
 #include "engine/kv/auth/account_rights.h"
+#include "engine/kv/auth/token_rights.h"
 #include "engine/kv/state.h"
 #include "protocol/wire/auth_change.h"
 
@@ -299,13 +300,27 @@ static bool may_name_leases(const struct kv *kv,
     return true;
 }
 
+static enum cs_status check_token(const struct kv *kv, const struct command *command)
+{
+    const struct user *user = users_find_id(&kv->users, command->user);
+    struct branches branches;
+    struct missing_right missing = {0};
+    if (user == NULL) {
+        return CS_UNAUTHORIZED;
+    }
+    bool is_refused = user_may_have_lost_rights(user) &&
+                      state_decode(kv, command, &branches) &&
+                      !token_may_run(user, command, &branches, &missing);
+    return is_refused ? CS_FORBIDDEN : CS_OK;
+}
+
 enum cs_status kv_check_caller(const struct kv *kv, const struct command *command)
 {
-    if (command->generation == 0) { // a token's user, or a caller without a credential
-        bool is_known = command->user != 0
-                            ? users_find_id(&kv->users, command->user) != NULL
-                            : command->is_root || !kv->accounts.is_enabled;
-        return is_known ? CS_OK : CS_UNAUTHORIZED;
+    if (command->generation == 0 && command->user != 0) {
+        return check_token(kv, command);
+    }
+    if (command->generation == 0) { // root, or a caller without a credential
+        return command->is_root || !kv->accounts.is_enabled ? CS_OK : CS_UNAUTHORIZED;
     }
     if (command->user == 0 || !kv->accounts.is_enabled) {
         return CS_OK;

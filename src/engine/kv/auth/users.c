@@ -1,5 +1,5 @@
 /*
- * A user is one allocation: its links in the four indexes, its struct user, and its record, into
+ * A user is one allocation: its links in the indexes, its struct user, and its record, into
  * which the views point. The record is saved and digested as it is.
  */
 #include "engine/kv/auth/users.h"
@@ -15,6 +15,7 @@
 enum {
     HEAD_BYTES = 2048,    // accounted for each user besides its record
     GRANT_TEXT_BYTES = 3, // counted for each grant besides its prefix
+    EXPIRY_BYTES = 17,    // of that field in a record
 };
 
 enum word { WORD_KIND, WORD_ID, WORD_NAME_BYTES, WORDS }; // of a USER record
@@ -29,6 +30,7 @@ struct user_link {
 struct stored {
     struct user_link in[USERS_INDEXES];
     struct user user;
+    uint8_t expiry[16];   // big endian: the time, the id
     struct cs_view value; // user_pack()
     size_t bytes;         // of `fields`
     uint8_t fields[];
@@ -79,6 +81,45 @@ const struct user *users_find_after(const struct users *users, struct cs_view na
     return stored == NULL ? NULL : &stored->user;
 }
 
+/* A name follows that of its parent, but not at once: "pay-x" lies between "pay" and "pay/ci". */
+static struct stored *
+next_child(const struct users *users, const struct user *parent, const struct user *child)
+{
+    uint8_t bytes[LIMIT_USER_NAME_BYTES + 1];
+    struct cs_view prefix = view_of(bytes, 0);
+    if (parent != NULL) {
+        *store_view(bytes, parent->name) = '/';
+        prefix.bytes = parent->name.bytes + 1;
+    }
+    struct stored *next = find_after(users, child != NULL ? child->name : prefix);
+    while (parent == NULL && next != NULL && next->user.parent == NULL) {
+        next = find_after(users, next->user.name);
+    }
+    return next != NULL && view_begins_with(next->user.name, prefix) ? next : NULL;
+}
+
+const struct user *users_next_child(const struct users *users,
+                                    const struct user *parent,
+                                    const struct user *child)
+{
+    const struct stored *stored = next_child(users, parent, child);
+    return stored == NULL ? NULL : &stored->user;
+}
+
+static void store_big_endian(uint8_t *to, uint64_t number)
+{
+    store_u64(to, __builtin_bswap64(number));
+}
+
+uint64_t users_next_expiry_ms(const struct users *users, uint64_t unix_ms)
+{
+    uint8_t from[sizeof unix_ms];
+    store_big_endian(from, unix_ms + 1);
+    const struct user_link *link =
+        user_tree_find_from(&users->trees[USERS_BY_EXPIRY], view_of(from, sizeof from));
+    return link == NULL ? UINT64_MAX : link->stored->user.expires_ms;
+}
+
 /* ---- one user ------------------------------------------------------------------------ */
 
 static bool unpack(struct stored *stored)
@@ -104,6 +145,10 @@ static bool unpack(struct stored *stored)
     stored->in[USERS_BY_HASH].key = view_of(user->digests.hash, CREDENTIAL_BYTES);
     stored->in[USERS_BY_KEY].key =
         view_of(user->digests.key, user->is_https_only ? 0 : CREDENTIAL_BYTES);
+    store_big_endian(stored->expiry, user->expires_ms);
+    store_big_endian(stored->expiry + sizeof user->expires_ms, user->id);
+    stored->in[USERS_BY_EXPIRY].key =
+        view_of(stored->expiry, user->expires_ms != 0 ? sizeof stored->expiry : 0);
     return true;
 }
 
@@ -123,7 +168,8 @@ static struct stored *stored_from_record(struct cs_view fields)
 /* Packs the user again, so that the form in which the client sent it does not matter. */
 static struct stored *stored_from_user(const struct user *user, uint64_t id)
 {
-    const uint64_t words[WORDS] = {KV_LATER_USER, id, user->name.bytes};
+    const uint64_t words[WORDS] = {
+        user->is_suspended ? KV_LATER_SUSPENDED : KV_LATER_USER, id, user->name.bytes};
     struct cs_buffer fields = {0};
     struct user plain = *user;
     plain.replaces = false;
@@ -174,8 +220,45 @@ static enum kv_reason find_obstacle(const struct users *users,
     return is_full ? REASON_TOO_MANY_USERS : REASON_NONE;
 }
 
+/* No parent can fill the table for other parents, nor can all of them for an administrator. */
+static bool exceeds_share(const struct users *users, const struct user *user)
+{
+    const struct user *parent =
+        users_find(users, USERS_BY_NAME, user_parent_name(user->name));
+    if (parent == NULL) {
+        return false;
+    }
+    uint64_t count = 1;
+    uint64_t bytes = users_count_text_bytes(user);
+    if (users->count >= LIMIT_USERS - LIMIT_USERS / 4 ||
+        users->text_bytes + bytes > LIMIT_USERS_TEXT_BYTES - LIMIT_USERS_TEXT_BYTES / 4) {
+        return true;
+    }
+    for (const struct user *child = users_next_child(users, parent, NULL); child != NULL;
+         child = users_next_child(users, parent, child)) {
+        count++;
+        bytes += users_count_text_bytes(child);
+    }
+    return count > LIMIT_USER_CHILDREN || bytes > LIMIT_CHILDREN_TEXT_BYTES;
+}
+
+static enum kv_reason find_refusal(const struct users *users, const struct stored *stored)
+{
+    enum kv_reason cause = find_obstacle(users, stored);
+    return cause == REASON_NONE && exceeds_share(users, &stored->user)
+               ? REASON_TOO_MANY_USERS
+               : cause;
+}
+
+/* It also takes over the children of the user that it replaces. */
 static void insert(struct users *users, struct stored *stored)
 {
+    struct user *user = &stored->user;
+    user->parent = users_find(users, USERS_BY_NAME, user_parent_name(user->name));
+    for (struct stored *child = next_child(users, user, NULL); child != NULL;
+         child = next_child(users, user, &child->user)) {
+        child->user.parent = user;
+    }
     for (size_t i = 0; i < USERS_INDEXES; i++) {
         struct user_link *link = &stored->in[i];
         link->stored = stored;
@@ -267,7 +350,7 @@ static enum cs_status add(struct users *users, const struct user *user, uint64_t
 {
     uint64_t id = users_next_id(users, revision);
     struct stored *stored = stored_from_user(user, id);
-    enum kv_reason cause = find_obstacle(users, stored);
+    enum kv_reason cause = find_refusal(users, stored);
     if (cause == REASON_NONE) {
         insert(users, stored);
         users->last_id = id;
@@ -285,7 +368,9 @@ enum cs_status users_add(struct users *users, const struct user *user, uint64_t 
     if (former == NULL) {
         return add(users, user, revision);
     }
-    if ((user->replaces || former->user.is_suspended) &&
+    // The values of two commands with a stamp always differ, so add() cannot compare them.
+    if ((user->replaces || former->user.is_suspended || user->created_ms != 0) &&
+        !user_has_expired(&former->user, user->created_ms) &&
         user_has_same_token(&former->user, user) &&
         user_has_same_rights(&former->user, user)) {
         return set_kind(users, former, KV_LATER_USER);
@@ -304,6 +389,42 @@ enum cs_status users_add(struct users *users, const struct user *user, uint64_t 
     return CS_UPDATED;
 }
 
+/* A change that does not grow always fits. */
+static enum cs_status rewrite(struct users *users, const struct user *user)
+{
+    struct stored *former = find(users, USERS_BY_NAME, user->name);
+    struct stored *stored = stored_from_user(user, user->id);
+    enum cs_status status = CS_UPDATED;
+    CHECK(former != NULL);
+    detach(users, former);
+    if (view_compare(former->value, stored->value) == 0) {
+        status = CS_OK;
+    } else if (users_count_text_bytes(user) > users_count_text_bytes(&former->user) &&
+               find_refusal(users, stored) != REASON_NONE) {
+        status = reason_status(REASON_TOO_MANY_USERS);
+    }
+    insert(users, status == CS_UPDATED ? stored : former);
+    free(status == CS_UPDATED ? former : stored);
+    return status;
+}
+
+enum cs_status users_change(struct users *users, const struct user *user)
+{
+    enum cs_status status = rewrite(users, user);
+    users->removals += status == CS_UPDATED;
+    return status;
+}
+
+void users_note_use(struct users *users, uint64_t id, uint64_t unix_ms)
+{
+    const struct user *stored = users_find_id(users, id);
+    if (stored != NULL) {
+        struct user user = *stored;
+        user.last_used_ms = unix_ms;
+        (void)rewrite(users, &user);
+    }
+}
+
 uint64_t users_remove(struct users *users, struct cs_view name)
 {
     struct stored *stored = find(users, USERS_BY_NAME, name);
@@ -311,26 +432,16 @@ uint64_t users_remove(struct users *users, struct cs_view name)
         return 0;
     }
     uint64_t id = stored->user.id;
+    CHECK(next_child(users, &stored->user, NULL) == NULL);
     remove_stored(users, stored);
     users->removals++;
     return id;
 }
 
-enum kv_reason users_cause_of(enum cs_status status)
-{
-    for (enum kv_reason cause = REASON_NAME_IN_USE; cause <= REASON_TOO_MANY_USERS;
-         cause++) {
-        if (reason_status(cause) == status) {
-            return cause;
-        }
-    }
-    return REASON_NONE;
-}
-
 uint64_t users_growth(const struct operation *operation)
 {
     // The head of a bin has one byte more than that of a short str.
-    size_t repacked_bytes = operation->value.bytes + LIMIT_USER_GRANTS;
+    size_t repacked_bytes = operation->value.bytes + LIMIT_USER_GRANTS + EXPIRY_BYTES;
     return HEAD_BYTES + WORDS * sizeof(uint64_t) + operation->key.bytes + repacked_bytes;
 }
 
@@ -368,12 +479,19 @@ bool users_load_counters(struct users *users, struct cs_view fields)
     return users->last_id != 0 && users->last_id >> USERS_ID_BITS == 0;
 }
 
+/* A parent is saved before its children, and bounds their rights. */
+static bool is_orphan(const struct users *users, const struct user *user)
+{
+    const struct cs_view parent = user_parent_name(user->name);
+    return parent.bytes > 0 && find(users, USERS_BY_NAME, parent) == NULL;
+}
+
 bool users_load(struct users *users, struct cs_view fields)
 {
     struct stored *stored = stored_from_record(fields);
     if (stored == NULL || stored->user.id == 0 || stored->user.id > users->last_id ||
         users_find_id(users, stored->user.id) != NULL ||
-        find_obstacle(users, stored) != REASON_NONE) {
+        is_orphan(users, &stored->user) || find_obstacle(users, stored) != REASON_NONE) {
         free(stored);
         return false;
     }

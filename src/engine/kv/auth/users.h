@@ -1,8 +1,8 @@
 /*
  * users.h - the users of a secure cluster: their names, rights and the digests of their tokens.
  *
- * A user's rights never change, and its id is never assigned again (U6). Only a restore suspends
- * it (U16). So a command that was authorized for an id stays so for as long as that id exists (U4).
+ * A user's id is never assigned again (U6). A restore suspends it (U16), and token_set changes its
+ * terms (U20). A child's `parent` is always in the table too; token_commands.c sees to that.
  * Users are not keys: they have no revision, and watchers do not see them.
  *
  * Thread: engine only.
@@ -22,6 +22,7 @@ enum users_index {
     USERS_BY_ID,
     USERS_BY_HASH,
     USERS_BY_KEY,
+    USERS_BY_EXPIRY,
     USERS_INDEXES
 };
 
@@ -33,11 +34,12 @@ struct users { // all zero: empty
     struct user_tree trees[USERS_INDEXES];
     uint64_t count;
     uint64_t suspended_count;
-    uint64_t last_id;     // the highest id ever assigned
-    uint64_t removals;    // ever
-    uint64_t bytes;       // of memory, as accounted
-    uint64_t text_bytes;  // for LIMIT_USERS_TEXT_BYTES
-    struct cs_digest sum; // of the digests of the users' records
+    uint64_t last_id;          // the highest id ever assigned
+    uint64_t removals;         // ever; a token_set counts too
+    uint64_t bytes;            // of memory, as accounted
+    uint64_t text_bytes;       // for LIMIT_USERS_TEXT_BYTES
+    struct cs_digest sum;      // of the digests of the users' records
+    uint64_t removed_children; // by the latest command; no part of the replicated state
 };
 
 void users_fini(struct users *users);
@@ -48,6 +50,13 @@ users_find(const struct users *users, enum users_index index, struct cs_view key
 const struct user *users_find_id(const struct users *users, uint64_t id);
 const struct user *users_find_after(const struct users *users, struct cs_view name);
 
+/* The child after `child`, or with NULL the first one. With `parent` NULL: of any parent. */
+const struct user *users_next_child(const struct users *users,
+                                    const struct user *parent,
+                                    const struct user *child);
+/* The first expiry of a user after this time; UINT64_MAX: there is none. */
+uint64_t users_next_expiry_ms(const struct users *users, uint64_t unix_ms);
+
 /* The id for the next user or account, in a state with this revision (U6). */
 uint64_t users_next_id(const struct users *users, uint64_t revision);
 /*
@@ -56,7 +65,11 @@ uint64_t users_next_id(const struct users *users, uint64_t revision);
  * status of a cause.
  */
 enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision);
-/* Returns the id of the removed user; 0: there was none. */
+/* Stores a changed copy of a stored user. CS_UPDATED; CS_OK: it is equal; CS_TOO_MANY. */
+enum cs_status users_change(struct users *users, const struct user *user);
+/* Sets last_used_ms, if the user exists. */
+void users_note_use(struct users *users, uint64_t id, uint64_t unix_ms);
+/* Returns the id of the removed user, which has no children; 0: there was none. */
 uint64_t users_remove(struct users *users, struct cs_view name);
 /* Suspends all users. */
 void users_suspend(struct users *users);
@@ -65,8 +78,6 @@ void users_suspend(struct users *users);
  * suspended; CS_NOT_FOUND.
  */
 enum cs_status users_confirm(struct users *users, struct cs_view name);
-/* The cause behind a status of users_add(). A session stores only the status. */
-enum kv_reason users_cause_of(enum cs_status status);
 /* The bytes of a user that count towards LIMIT_USERS_TEXT_BYTES. */
 uint64_t users_count_text_bytes(const struct user *user);
 /* An upper bound of what a token_add adds to `bytes`. */

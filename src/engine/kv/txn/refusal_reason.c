@@ -6,7 +6,8 @@
 static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000 &&
                   LIMIT_VISITED_KEYS == 100000 && LIMIT_READ_BYTES == 8 * 1024 * 1024 &&
                   LIMIT_VALUE_BYTES == 1536 * 1024 && LIMIT_USERS == 4096 &&
-                  LIMIT_USERS_TEXT_BYTES == 512 * 1024,
+                  LIMIT_USERS_TEXT_BYTES == 512 * 1024 && LIMIT_USER_CHILDREN == 256 &&
+                  LIMIT_CHILDREN_TEXT_BYTES == 32 * 1024,
               "in the texts");
 
 static const struct {
@@ -46,7 +47,8 @@ static const struct {
     [REASON_TOO_MANY_USERS] =
         {CS_TOO_MANY,
          "the cluster has reached its limit of 4096 tokens, or of 512 KiB for their "
-         "names and prefixes: remove some first"},
+         "names and prefixes. Children may fill three quarters of that, and those of one "
+         "token have a limit of 256 and 32 KiB: remove some first"},
     [REASON_LEASE_MISSING] = {CS_NO_LEASE, "the lease does not exist, or has expired"},
     [REASON_LEASE_FOREIGN] =
         {CS_FORBIDDEN,
@@ -91,6 +93,15 @@ static const struct {
     [REASON_WOULD_CASCADE] =
         {CS_NO_OWNER,
          "the key owns other keys, which no_cascade forbids to delete with it"},
+    [REASON_NO_PARENT] =
+        {CS_NO_OWNER, "PARENT/NAME needs a token PARENT with the right delegate, which "
+                      "an administrator grants with consens token set --delegate"},
+    [REASON_EXCEEDS_PARENT] =
+        {CS_FORBIDDEN, "a child can have only rights that its parent has, and never "
+                       "admin, delegate or a quota of its own"},
+    [REASON_LEASE_BEYOND_RIGHTS] =
+        {CS_FORBIDDEN, "the lease has a key that this token may no longer write, so it "
+                       "will expire: grant a new lease"},
 };
 
 enum cs_status reason_status(enum kv_reason reason)

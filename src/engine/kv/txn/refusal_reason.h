@@ -46,6 +46,9 @@ enum kv_reason { // append only: stored responses contain these numbers
     REASON_TOO_MANY_MEMBERS,
     REASON_TOO_MANY_LEARNERS,
     REASON_WOULD_CASCADE,
+    REASON_NO_PARENT,
+    REASON_EXCEEDS_PARENT,
+    REASON_LEASE_BEYOND_RIGHTS,
     CAUSES,
 };
 

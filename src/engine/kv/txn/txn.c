@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/work.h"
 #include "engine/kv/auth/auth_commands.h"
+#include "engine/kv/auth/token_commands.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/txn/conditions.h"
 #include "engine/kv/txn/operations.h"
@@ -352,7 +353,8 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
         (void)state_decode(kv, command, &branches);
         return branches.level;
     }
-    return txn_operation_level(&command->op);
+    return op_changes_users(command->op.number) ? token_commands_level(&command->op)
+                                                : txn_operation_level(&command->op);
 }
 
 bool kv_stores(const struct kv *kv, const struct command *command)
@@ -376,7 +378,7 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
     bool deletes = false;
-    if (command->op.number == OP_TOKEN_RM) {
+    if (command->op.number == OP_TOKEN_RM || command->op.number == OP_TOKEN_SET) {
         return true; // even if this node does not know the user yet (U4)
     }
     if (command->op.number == OP_AUTH_CHANGE) {

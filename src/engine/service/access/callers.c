@@ -1,13 +1,59 @@
 #include "engine/service/access/callers.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
+#include "base/level.h"
 #include "engine/kv/auth/account_rights.h"
+#include "engine/kv/auth/token_rights.h"
 #include "protocol/wire/branches.h"
+
+enum { CLOCK_BEHIND_MS = 24 * 3600 * 1000 };
 
 static const struct user ROOT = {
     .name = {(const uint8_t *)USER_ROOT_NAME, sizeof USER_ROOT_NAME - 1},
     .is_admin = true,
 };
+
+/* ---- time ---- */
+
+uint64_t callers_wall_ms(const struct callers *callers)
+{
+    uint64_t (*wall_us)(void) = callers->logins.callbacks->wall_us;
+    return wall_us != NULL ? smaller(wall_us() / 1000, USER_TIME_MS_MAX) : 0;
+}
+
+/* A clock that is far behind the token's creation, as after a boot, would accept it for years. */
+static bool has_expired(const struct callers *callers, const struct user *user)
+{
+    if (user_expires_ms(user) == 0) {
+        return false;
+    }
+    const uint64_t now_ms = callers_wall_ms(callers);
+    return user_has_expired(user, now_ms) || now_ms + CLOCK_BEHIND_MS < user->created_ms;
+}
+
+void callers_note_use(struct callers *callers, const struct user *user)
+{
+    struct user_uses *uses = &callers->uses;
+    if (user == NULL || user->id == 0 || user->account != NULL ||
+        uses->count == USER_USES_MAX) {
+        return;
+    }
+    const uint64_t now_ms = callers_wall_ms(callers);
+    // A time in the future stems from a wrong clock, and is corrected likewise.
+    if (larger(now_ms, user->last_used_ms) - smaller(now_ms, user->last_used_ms) <
+            CALLERS_USE_MS ||
+        kv_level(replica_state(callers->replica)) < LEVEL_TOKEN_TERMS) {
+        return;
+    }
+    uint32_t index = 0;
+    while (index < uses->count && uses->ids[index] != user->id) {
+        index++;
+    }
+    uses->ids[index] = user->id;
+    uses->count += index == uses->count;
+    uses->unix_ms = now_ms;
+}
 
 /* ---- credentials ---- */
 
@@ -87,13 +133,15 @@ const struct user *callers_find_account(struct callers *callers,
     return account->user;
 }
 
-/* The stored user that this token or certificate names, even if it is suspended. */
+/* The stored user that this token or certificate names, even if it has lapsed. */
 static const struct user *find_token_user(const struct callers *callers,
                                           const struct caller *caller)
 {
     const struct kv *kv = replica_state(callers->replica);
-    if (caller->kind == CREDENTIAL_NAME) { // no token's user is named root
-        return callers->settings->security == SERVICE_OPEN
+    // No token's user is named root. A parent must not name a child after somebody's certificate.
+    if (caller->kind == CREDENTIAL_NAME) {
+        return callers->settings->security == SERVICE_OPEN ||
+                       user_parent_name(caller->credential).bytes > 0
                    ? NULL
                    : kv_user_by_name(kv, caller->credential);
     }
@@ -104,11 +152,19 @@ static const struct user *find_token_user(const struct callers *callers,
                                            : kv_user_by_key(kv, caller->credential.data);
 }
 
-bool callers_is_suspended(const struct callers *callers, const struct caller *caller)
+static const char *find_lapse(const struct callers *callers, const struct user *user)
+{
+    return user_is_suspended(user)      ? USER_SUSPENDED
+           : has_expired(callers, user) ? USER_EXPIRED
+                                        : NULL;
+}
+
+const char *callers_find_lapse(const struct callers *callers, const struct caller *caller)
 {
     const struct user *user = find_token_user(callers, caller);
-    return user != NULL && user->is_suspended &&
-           callers->settings->security != SERVICE_OPEN;
+    return user != NULL && callers->settings->security != SERVICE_OPEN
+               ? find_lapse(callers, user)
+               : NULL;
 }
 
 const struct user *callers_find(struct callers *callers,
@@ -121,7 +177,7 @@ const struct user *callers_find(struct callers *callers,
     }
     const struct user *user =
         out_identity->root != 0 ? &ROOT : find_token_user(callers, caller);
-    if (user != NULL && user->is_suspended) {
+    if (user != NULL && find_lapse(callers, user) != NULL) {
         return NULL;
     }
     if (user == NULL && kv_auth_is_enabled(replica_state(callers->replica))) {
@@ -129,8 +185,8 @@ const struct user *callers_find(struct callers *callers,
     }
     if (user != NULL) {
         out_identity->user = user->id;
-        out_identity->visibility =
-            user->is_admin || user->is_monitor ? SEES_ALL : SEES_REVISION;
+        out_identity->checked = (uint32_t)callers_generation(callers);
+        out_identity->visibility = user_may_monitor(user) ? SEES_ALL : SEES_REVISION;
     }
     return user;
 }
@@ -191,8 +247,15 @@ bool callers_is_revoked(const struct callers *callers, const struct identity *id
         return callers_must_check_again(callers, identity) &&
                is_account_revoked(callers, identity);
     }
+    const struct user *user = callers_user_of(callers, identity);
     return (identity->user != 0 || identity->root != 0) &&
-           callers_user_of(callers, identity) == NULL;
+           (user == NULL || has_expired(callers, user));
+}
+
+/* The rights of an account count only while auth is enabled. */
+static bool is_in_force(const struct callers *callers, const struct user *user)
+{
+    return user->account == NULL || kv_auth_is_enabled(replica_state(callers->replica));
 }
 
 bool callers_has_lost_admin(const struct callers *callers,
@@ -200,31 +263,45 @@ bool callers_has_lost_admin(const struct callers *callers,
 {
     const struct user *user = callers_user_of(callers, identity);
     return callers_is_revoked(callers, identity) ||
-           (kv_auth_is_enabled(replica_state(callers->replica)) && user != NULL &&
-            !user->is_admin);
+           (user != NULL && !user->is_admin && is_in_force(callers, user));
 }
 
 bool callers_must_check_again(const struct callers *callers,
                               const struct identity *identity)
 {
-    return identity->generation != 0 &&
+    return identity->user != 0 &&
            identity->checked != (uint32_t)callers_generation(callers);
+}
+
+static bool may_run(const struct callers *callers,
+                    const struct user *user,
+                    const struct command *command)
+{
+    struct branches branches = {0};
+    struct missing_right missing = {0};
+    const char *reason = NULL;
+    if (command->op.number == OP_TXN &&
+        !branches_unpack(command->branches, callers->storage, &branches, &reason)) {
+        return false;
+    }
+    return user->account != NULL
+               ? account_may_run(user->account, command, &branches, &missing)
+               : token_may_run(user, command, &branches, &missing);
 }
 
 bool callers_may_still_run(const struct callers *callers,
                            struct identity *identity,
                            const struct command *command)
 {
-    const struct kv *kv = replica_state(callers->replica);
-    struct branches branches = {0};
-    struct missing_right missing = {0};
-    const char *reason = NULL;
-    if (kv_auth_is_enabled(kv) &&
-        ((command->op.number == OP_TXN &&
-          !branches_unpack(command->branches, callers->storage, &branches, &reason)) ||
-         !account_may_run(kv_account_by_id(kv, identity->user), command, &branches,
-                          &missing))) {
-        return false;
+    const struct user *user = callers_user_of(callers, identity);
+    if (user != NULL && is_in_force(callers, user) &&
+        (user->account != NULL || user_may_have_lost_rights(user))) {
+        if (identity->visibility == SEES_ALL && !user_may_monitor(user)) {
+            identity->visibility = SEES_REVISION;
+        }
+        if (!may_run(callers, user, command)) {
+            return false;
+        }
     }
     identity->checked = (uint32_t)callers_generation(callers);
     return true;

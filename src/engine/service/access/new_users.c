@@ -1,13 +1,74 @@
 #include "engine/service/access/new_users.h"
 
+#include "base/check.h"
+#include "base/curve.h"
+#include "base/extremes.h"
+#include "base/level.h"
+#include "base/text.h"
 #include "engine/kv/auth/accounts.h"
 #include "engine/kv/auth/users.h"
 #include "engine/kv/txn/refusal_reason.h"
+#include "protocol/api/token.h"
 #include "protocol/wire/user.h"
+
+#include <openssl/sha.h>
+
+enum { CHILD_TTL_MS = 24 * 3600 * 1000 };
 
 static const char IS_ROOT[] =
     "this is the root token, which cannot have a second name; \"consens token new\" "
     "prints another";
+
+/* The token itself must not reach the log. */
+static void derive_digests(struct user *user)
+{
+    struct token token;
+    struct error ignored;
+    if (token_parse(user->token_text, &token, &ignored)) {
+        CHECK(SHA256(token.secret, sizeof token.secret, user->digests.hash) != NULL);
+        memcpy(user->digests.key, curve_pair_of(token.secret).public_key,
+               CREDENTIAL_BYTES);
+    }
+}
+
+void new_users_stamp(const struct callers *callers,
+                     const struct user *caller,
+                     struct request *request,
+                     uint8_t storage[USER_VALUE_BYTES_MAX])
+{
+    struct operation *operation = &request->command.op;
+    struct cs_buffer origin = {0};
+    struct cs_buffer value = {0};
+    struct user user;
+    struct error ignored; // the state refuses it
+    if (operation->value.bytes == 0 || !user_unpack_request(operation, &user, &ignored)) {
+        return;
+    }
+    buffer_append(&origin, caller->name.data, caller->name.bytes);
+    text_append(&origin, request->caller.address.bytes > 0 ? "@" : "");
+    buffer_append(&origin, request->caller.address.data, request->caller.address.bytes);
+    if (kv_level(replica_state(callers->replica)) >= LEVEL_TOKEN_TERMS) {
+        user.created_ms = callers_wall_ms(callers);
+        user.created_by = view_of(origin.data, smaller(origin.bytes, USER_ORIGIN_BYTES));
+    }
+    if (operation->number == OP_TOKEN_ADD) {
+        bool is_child = user_parent_name(user.name).bytes > 0;
+        user.ttl_ms =
+            is_child && (user.given & USER_TTL) == 0 ? CHILD_TTL_MS : user.ttl_ms;
+        user.given = 0;
+        if (user.token_text.bytes > 0) {
+            derive_digests(&user);
+        }
+        user_pack(&value, &user);
+    } else {
+        user_pack_change(&value, &user);
+    }
+    CHECK(value.bytes <= USER_VALUE_BYTES_MAX);
+    memcpy(storage, value.data, value.bytes);
+    operation->value = view_of(storage, value.bytes);
+    buffer_fini(&value);
+    buffer_fini(&origin);
+}
 
 static struct cs_view hash_of(const struct user *user)
 {
@@ -59,7 +120,8 @@ void new_users_explain(const struct kv *kv,
 {
     struct user user;
     struct error ignored;
-    if (response->trace.cause == REASON_TOO_MANY_USERS ||
+    if ((response->trace.cause != REASON_NAME_IN_USE &&
+         response->trace.cause != REASON_SECRET_IN_USE) ||
         !user_unpack(operation->key, operation->value, &user, &ignored)) {
         return;
     }
@@ -78,6 +140,12 @@ void new_users_explain(const struct kv *kv,
         return;
     }
     if (namesake == NULL || response->trace.cause != REASON_NAME_IN_USE) {
+        return;
+    }
+    if (user_has_expired(namesake, user.created_ms)) {
+        (void)error_set(message,
+                        "a token with this name exists, and has expired: extend it "
+                        "with consens token set --ttl, or remove it first");
         return;
     }
     bool is_same_token = user_has_same_token(namesake, &user);

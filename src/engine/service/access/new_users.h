@@ -1,5 +1,5 @@
 /*
- * new_users.h - the refusals of token_add: what differs from the user that exists.
+ * new_users.h - stamps token_add and token_set, and explains the refusals of token_add.
  *
  * Thread: engine only.
  */
@@ -7,6 +7,15 @@
 #define CONSENS_ENGINE_SERVICE_ACCESS_NEW_USERS_H
 
 #include "engine/service/access/callers.h"
+
+/*
+ * Adds the time, the caller and a child's default TTL to the value of a token_add or token_set,
+ * which then lies in `storage`. Below LEVEL_TOKEN_TERMS the value gets no field of that level.
+ */
+void new_users_stamp(const struct callers *callers,
+                     const struct user *caller,
+                     struct request *request,
+                     uint8_t storage[USER_VALUE_BYTES_MAX]);
 
 /* Returns why the token_add must not be submitted, with a constant text, or CS_OK. */
 enum cs_status new_users_check(struct callers *callers,

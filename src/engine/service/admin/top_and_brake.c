@@ -25,10 +25,13 @@ void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query
     struct cs_buffer sum = {0};
     top_json_merge(view_of_buffer(&query->reports), &sum);
     struct response response = response_of(CS_OK, view_of_buffer(&sum));
-    if (callers_has_lost_admin(queries->responder->callers, &query->from.identity)) {
+    const struct callers *callers = queries->responder->callers;
+    if (callers_has_lost_admin(callers, &query->from.identity)) {
         response = query->is_brake
                        ? response_of(CS_UNKNOWN, view_of_text(CALLER_DISMISSED))
-                       : response_of(CS_UNAUTHORIZED, view_of_text(CALLER_REVOKED));
+                   : callers_is_revoked(callers, &query->from.identity)
+                       ? response_of(CS_UNAUTHORIZED, view_of_text(CALLER_REVOKED))
+                       : response_of(CS_FORBIDDEN, view_of_text(CALLER_RESTRICTED));
     }
     responder_send(queries->responder, &query->from, &response);
     buffer_fini(&sum);

@@ -10,10 +10,10 @@
 #include "engine/kv/store/list_page.h"
 #include "engine/replica/inspect.h"
 #include "engine/service/results/history_misses.h"
+#include "engine/service/results/token_list.h"
 #include "engine/service/results/undo_reads.h"
 #include "protocol/wire/auth_change.h"
 #include "protocol/wire/client_response.h"
-#include "protocol/wire/user.h"
 
 #include <inttypes.h>
 
@@ -385,20 +385,6 @@ static uint64_t serve_lease_read(const struct replica *replica,
 
 /* ---- other reads ---- */
 
-/* The limits of the users' number and size bound it. */
-static void list_users(const struct kv *kv, struct cs_buffer *text)
-{
-    struct json json = json_over(text);
-    json_open_object(&json, NULL);
-    json_open_array(&json, "tokens");
-    for (const struct user *user = kv_user_after(kv, view_of(NULL, 0)); user != NULL;
-         user = kv_user_after(kv, user->name)) {
-        user_put_json(&json, user);
-    }
-    json_close_array(&json);
-    json_close_line(&json);
-}
-
 static uint64_t read_txn(const struct replica *replica,
                          const struct state_read *read,
                          struct response *out_response)
@@ -437,7 +423,7 @@ bool read_try(const struct replica *replica,
         *work += read_txn(replica, read, out_response);
         return true;
     case OP_TOKENS:
-        list_users(replica_state(replica), &memory->page);
+        token_list_write(replica_state(replica), read->user, &memory->page);
         out_response->result.value = view_of_buffer(&memory->page);
         *work += memory->page.bytes * WORK_OF_VISIT / JSON_VISIT_BYTES;
         return true;

@@ -1,0 +1,25 @@
+/*
+ * token_commands.h - applies the writes of USER_OPS, and keeps the rules between a parent and its
+ * children (U19).
+ *
+ * The state has no clock. A command carries the wall clock of the node that received it, and that
+ * time removes only children that have expired (U18).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_ENGINE_KV_AUTH_TOKEN_COMMANDS_H
+#define CONSENS_ENGINE_KV_AUTH_TOKEN_COMMANDS_H
+
+#include "engine/kv/kv.h"
+
+/* The cluster level that the operation needs. */
+uint32_t token_commands_level(const struct operation *operation);
+void token_commands_apply(struct kv *kv,
+                          const struct operation *operation,
+                          struct response *out_response);
+/* The children that the latest such write has removed with their parent, or as expired. */
+uint64_t token_commands_removed_children(const struct kv *kv);
+/* The cause behind the status of such a write. A session stores only the status. */
+enum kv_reason token_commands_cause_of(uint32_t operation, enum cs_status status);
+
+#endif

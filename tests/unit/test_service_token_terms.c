@@ -1,0 +1,512 @@
+/* Tokens that expire (U18), their children (U19), and rights that change (U20). */
+#include "base/level.h"
+#include "engine/kv/auth/token_commands.h"
+#include "engine/kv/state.h"
+#include "engine/replica/internal.h"
+#include "engine/service/access/new_users.h"
+#include "engine/service/results/token_list.h"
+#include "engine/service/state.h"
+#include "unit/support/secure_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+enum { HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
+
+static uint64_t start_ms; // Unix time at the rig's time 0
+
+static uint64_t wall_us(void)
+{
+    return (start_ms + secure.nodes->now_ms) * 1000;
+}
+
+static int setup(void **state)
+{
+    (void)secure_setup(state);
+    start_ms = UINT64_C(1800000000000); // 2027-01-15T08:00:00Z
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        secure.nodes->node[seat].service->responder.callbacks.wall_us = wall_us;
+    }
+    secure_add("pay",
+               "{'write':['pay/'],'read':['pub/'],'monitor':true,'delegate':true}");
+    secure_expect(
+        secure_token_add("pay", "pay/ci", "{'write':['pay/app/'],'monitor':true}"),
+        CS_CREATED, "");
+    return 0;
+}
+
+static struct kv *kv_of(uint32_t seat)
+{
+    return secure.nodes->node[seat].replica->kv;
+}
+
+static const struct user *stored(const char *name)
+{
+    return kv_user_by_name(kv_of(secure.leader), view_of_text(name));
+}
+
+static void
+set(const char *caller, const char *name, const char *json, enum cs_status status)
+{
+    struct request request = secure_token_add(caller, name, json);
+    struct cs_buffer value = {0};
+    struct user change;
+    struct error error;
+    assert_true(user_unpack_request(&request.command.op, &change, &error));
+    user_pack_change(&value, &change);
+    request.command.op.number = OP_TOKEN_SET;
+    request.command.op.value = view_of_buffer(&value);
+    secure_expect(request, status, "");
+    buffer_fini(&value);
+}
+
+static void
+expect(const char *caller, uint32_t operation, const char *key, enum cs_status status)
+{
+    secure_expect(secure_request(caller, operation, key), status, "");
+}
+
+/* Leaves a watch, a long poll and a blocked write of pay/ci on each node. */
+static void hold_requests(uint64_t out_tickets[9])
+{
+    struct request poll = secure_request("pay/ci", OP_GET, "pay/app/k");
+    struct request lock = secure_request("pay/ci", OP_PUT, "pay/app/lock");
+    secure_expect(lock, CS_CREATED, "");
+    poll.wait_ms = lock.wait_ms = 50000;
+    lock.command.condition = COMMAND_IF_ABSENT;
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        out_tickets[seat] =
+            secure_send(seat, secure_request("pay/ci", OP_WATCH, "pay/app/"));
+        out_tickets[3 + seat] = secure_send(seat, poll);
+        out_tickets[6 + seat] = secure_send(seat, lock);
+    }
+    nodes_run(secure.nodes, 50);
+}
+
+static void assert_held(const uint64_t tickets[9])
+{
+    for (size_t i = 0; i < 9; i++) {
+        assert_null(nodes_answer_to(secure.nodes, tickets[i]));
+    }
+}
+
+static void assert_ended(const uint64_t tickets[9], enum cs_status status)
+{
+    nodes_run(secure.nodes, 50);
+    for (size_t i = 0; i < 9; i++) {
+        assert_int_equal(nodes_status_of(secure.nodes, tickets[i]), status);
+    }
+}
+
+/* Applies a command that another node has authorized earlier. It must change nothing. */
+static enum cs_status apply_late(const char *name, struct command command)
+{
+    struct response response;
+    command.user = stored(name)->id;
+    kv_apply(kv_of(secure.leader), &command, kv_of(secure.leader)->time_ms, &response);
+    return response.result.status;
+}
+
+/* ---- expiry ---- */
+
+static void a_parents_expiry_ends_the_waits_of_its_child_on_all_nodes(void **state)
+{
+    (void)state;
+    uint64_t tickets[9];
+    hold_requests(tickets);
+    set("root", "pay", "{'ttl_ms':400}", CS_UPDATED);
+    nodes_run(secure.nodes, 200);
+    assert_held(tickets);
+    secure_cut_follower(true);
+    nodes_run(secure.nodes, 200);
+    assert_ended(tickets, CS_UNAUTHORIZED);
+    secure_cut_follower(false);
+    secure_assert_bare(secure_expect(secure_request("pay/ci", OP_GET, "pay/app/lock"),
+                                     CS_UNAUTHORIZED, "has expired"));
+    expect("root", OP_GET, "pay/app/lock", CS_OK);
+    set("root", "pay", "{'ttl_ms':0}", CS_UPDATED);
+    expect("pay/ci", OP_GET, "pay/app/lock", CS_OK);
+}
+
+static void a_child_lasts_a_day_and_then_frees_its_name(void **state)
+{
+    (void)state;
+    const struct request again = secure_token_add("pay", "pay/ci", "{}");
+    start_ms += DAY_MS - 60000;
+    expect("pay/ci", OP_WHOAMI, "", CS_OK);
+    secure_expect(again, CS_PRECONDITION, "rights differ");
+    start_ms += 60000;
+    expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
+    expect("pay", OP_WHOAMI, "", CS_OK);
+    secure_expect(again, CS_CREATED, "");
+}
+
+static void a_wrong_clock_refuses_a_token_and_destroys_nothing(void **state)
+{
+    (void)state;
+    const uint64_t right_ms = start_ms;
+    start_ms = 0;
+    expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
+    start_ms = 2 * right_ms;
+    expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
+    expect("pay", OP_WHOAMI, "", CS_OK);
+    secure_add("other", "{}");
+    start_ms = right_ms;
+    expect("pay/ci", OP_WHOAMI, "", CS_OK);
+}
+
+static void declaring_a_token_again_does_not_extend_it(void **state)
+{
+    (void)state;
+    const struct request declare = secure_token_add("root", "job", "{'ttl_ms':3600000}");
+    secure_expect(declare, CS_CREATED, "");
+    start_ms += HOUR_MS / 2;
+    secure_expect(declare, CS_OK, "");
+    start_ms += HOUR_MS / 2;
+    secure_expect(declare, CS_PRECONDITION, "has expired");
+    expect("job", OP_WHOAMI, "", CS_UNAUTHORIZED);
+}
+
+/* ---- children ---- */
+
+static void a_child_gets_no_more_than_its_parent_has(void **state)
+{
+    (void)state;
+    static const char *const MORE[] = {"{'write':['pub/']}",   "{'read':['pa']}",
+                                       "{'read':['pay/','']}", "{'admin':true}",
+                                       "{'delegate':true}",    "{'quota_bytes':1}"};
+    for (size_t i = 0; i < sizeof MORE / sizeof *MORE; i++) {
+        secure_expect(secure_token_add("pay", "pay/x", MORE[i]), CS_FORBIDDEN,
+                      "its parent has");
+        secure_expect(secure_token_add("root", "pay/x", MORE[i]), CS_FORBIDDEN, "");
+        set("pay", "pay/ci", MORE[i], CS_FORBIDDEN);
+    }
+    secure_add("curl", "{'https_only':true,'delegate':true}");
+    secure_expect(secure_token_add("curl", "curl/x", "{'monitor':true}"), CS_FORBIDDEN,
+                  "");
+    secure_expect(secure_token_add("curl", "curl/x", "{}"), CS_CREATED, "");
+    assert_true(stored("curl/x")->is_https_only);
+}
+
+static void a_parent_manages_only_its_children(void **state)
+{
+    (void)state;
+    secure_add("pay2", "{'delegate':true}");
+    secure_add("pay2/x", "{}");
+    secure_expect(secure_token_add("pay", "pay2/y", "{}"), CS_FORBIDDEN,
+                  "named pay/NAME");
+    secure_expect(secure_token_add("web", "web/y", "{}"), CS_FORBIDDEN, "--delegate");
+    secure_expect(secure_token_add("root", "web/y", "{}"), CS_NO_OWNER, "delegate");
+    set("pay", "pay", "{'ttl_ms':0}", CS_FORBIDDEN);
+    set("pay/ci", "pay/ci", "{'ttl_ms':0}", CS_FORBIDDEN);
+    expect("pay", OP_TOKEN_RM, "web", CS_FORBIDDEN);
+    expect("pay", OP_TOKEN_CONFIRM, "*", CS_FORBIDDEN);
+    expect("pay/ci", OP_TOKENS, "", CS_FORBIDDEN);
+    const struct nodes_answer *list = secure_expect(
+        secure_request("pay", OP_TOKENS, ""), CS_OK, "{\"tokens\":[{\"name\":\"pay/ci\"");
+    assert_null(strstr((const char *)list->value.data, "},{"));
+    expect("pay", OP_TOKEN_RM, "pay/ci", CS_DELETED);
+}
+
+static void a_certificate_names_no_child(void **state)
+{
+    (void)state;
+    struct request request = secure_request(NULL, OP_WHOAMI, "");
+    request.caller = secure_caller("pay", CREDENTIAL_NAME);
+    secure_expect(request, CS_OK, "");
+    request.caller = secure_caller("pay/ci", CREDENTIAL_NAME);
+    secure_expect(request, CS_UNAUTHORIZED, "");
+}
+
+static void children_end_with_their_parent(void **state)
+{
+    (void)state;
+    uint64_t tickets[9];
+    secure_add("pay-x", "{}");
+    secure_add("pay0", "{}");
+    hold_requests(tickets);
+    secure_remove("pay");
+    assert_ended(tickets, CS_UNAUTHORIZED);
+    assert_int_equal(kv_user_count(kv_of(secure.follower)), 3);
+}
+
+static void only_a_new_secret_of_the_parent_ends_its_children(void **state)
+{
+    (void)state;
+    static const char READER[] = "{'read':['pay/'],'replace':true}";
+    secure_expect(secure_token_add("root", "pay", READER), CS_UPDATED, "");
+    expect("pay/ci", OP_GET, "pay/app/k", CS_NOT_FOUND);
+    expect("pay/ci", OP_PUT, "pay/app/k", CS_FORBIDDEN);
+    struct request rotation = secure_token_add("root", "next", READER);
+    rotation.command.op.key = view_of_text("pay");
+    secure_expect(rotation, CS_UPDATED, "");
+    assert_null(stored("pay/ci"));
+}
+
+static void after_a_restore_a_child_needs_both_confirmations(void **state)
+{
+    (void)state;
+    secure_add("pay/old", "{}");
+    nodes_run(secure.nodes, 1100);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        kv_suspend_tokens(kv_of(seat));
+    }
+    expect("root", OP_TOKEN_CONFIRM, "pay/ci", CS_UPDATED);
+    set("root", "pay", "{'quota_bytes':5}", CS_UPDATED);
+    secure_expect(secure_request("pay/ci", OP_WHOAMI, ""), CS_UNAUTHORIZED, "suspended");
+    expect("root", OP_TOKEN_CONFIRM, "pay", CS_UPDATED);
+    expect("pay/ci", OP_WHOAMI, "", CS_OK);
+    expect("pay/old", OP_WHOAMI, "", CS_UNAUTHORIZED);
+    expect("pay", OP_TOKEN_CONFIRM, "pay/old", CS_UPDATED);
+}
+
+/* ---- changed rights ---- */
+
+static void narrowing_a_parent_ends_only_the_waits_that_need_the_right(void **state)
+{
+    (void)state;
+    uint64_t tickets[9];
+    hold_requests(tickets);
+    expect("pay/ci", OP_STATUS, "", CS_OK);
+    set("root", "pay", "{'write':['pay/app/']}", CS_UPDATED);
+    set("root", "pay", "{'write':['pay/app/']}", CS_OK);
+    nodes_run(secure.nodes, 50);
+    assert_held(tickets);
+    expect("pay/ci", OP_STATUS, "", CS_FORBIDDEN);
+    set("root", "pay", "{'write':['pay/app/x/']}", CS_UPDATED);
+    assert_ended(tickets, CS_FORBIDDEN);
+    expect("pay/ci", OP_PUT, "pay/app/x/k", CS_CREATED);
+    secure_expect(secure_request("pay/ci", OP_WHOAMI, ""), CS_OK, "limited_by_parent");
+}
+
+static void a_write_has_the_rights_of_the_state_that_it_is_applied_to(void **state)
+{
+    (void)state;
+    const struct command put = secure_request("pay", OP_PUT, "pay/app/k").command;
+    const struct command removal = secure_request("pay", OP_TOKEN_RM, "pay/ci").command;
+    const uint64_t id = stored("pay")->id;
+    set("root", "pay", "{'delegate':false}", CS_UPDATED);
+    assert_int_equal(apply_late("pay", removal), CS_FORBIDDEN);
+    set("root", "web", "{'read':['web/']}", CS_UPDATED);
+    assert_int_equal(apply_late("web", secure_request("web", OP_PUT, "web/k").command),
+                     CS_FORBIDDEN);
+    set("root", "pay", "{'read':['pay/']}", CS_UPDATED);
+    assert_int_equal(apply_late("pay/ci", put), CS_FORBIDDEN);
+    assert_int_equal(stored("pay")->id, id);
+}
+
+static void a_new_right_works_on_a_node_that_lags(void **state)
+{
+    (void)state;
+    secure_cut_follower(true);
+    set("root", "web", "{'read':['db/']}", CS_UPDATED);
+    uint64_t read =
+        secure_send(secure.follower, secure_request("web", OP_GET, "db/password"));
+    secure_cut_follower(false);
+    secure_await(read, CS_OK, "hunter2");
+}
+
+static void a_lease_cannot_keep_a_key_that_its_token_has_lost(void **state)
+{
+    (void)state;
+    struct request grant = secure_request("pay/ci", OP_LEASE_GRANT, "");
+    struct request renew = secure_request("pay/ci", OP_LEASE_RENEW, "");
+    struct request first = secure_request("pay/ci", OP_PUT, "pay/app/a/k");
+    struct request second = secure_request("pay/ci", OP_PUT, "pay/app/b/k");
+    grant.command.op.amount = 60000;
+    grant.command.op.lease = renew.command.op.lease = 7;
+    first.command.op.lease = second.command.op.lease = 7;
+    assert_false(response_is_error(
+        nodes_await(secure.nodes, secure_send(secure.leader, grant), 1000)
+            ->reply.result.status));
+    secure_expect(first, CS_CREATED, "");
+    secure_expect(second, CS_CREATED, "");
+    set("root", "pay", "{'write':['pay/app/b/','pay/app/a/']}", CS_UPDATED);
+    secure_expect(renew, CS_OK, "");
+    set("root", "pay", "{'write':['pay/app/a/']}", CS_UPDATED);
+    secure_expect(renew, CS_FORBIDDEN, "no longer write");
+}
+
+/* ---- the list ---- */
+
+static void the_list_has_the_origin_and_the_last_use_to_within_an_hour(void **state)
+{
+    (void)state;
+    const struct request list = secure_request("pay", OP_TOKENS, "");
+    secure_expect(list, CS_OK, "\"expires\":\"2027-01-16T08:00:0");
+    secure_expect(list, CS_OK, "\"created_by\":\"pay@::1\"}");
+    secure_send(secure.follower, secure_request("pay/ci", OP_WATCH, "pay/app/"));
+    nodes_run(secure.nodes, 1100);
+    secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T08:00:0");
+    start_ms += HOUR_MS / 2;
+    expect("pay/ci", OP_WHOAMI, "", CS_OK);
+    nodes_run(secure.nodes, 1100);
+    secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T08:00:0");
+    start_ms += HOUR_MS / 2; // only the open watch uses it
+    nodes_run(secure.nodes, 1100);
+    secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T09:00:0");
+}
+
+/* ---- limits and levels ---- */
+
+/* Each user has a TTL of a second, and one prefix of control characters. */
+static enum cs_status
+add_to(struct kv *kv, const char *name, size_t prefix_bytes, uint64_t now_ms)
+{
+    static uint8_t prefix[LIMIT_USER_PREFIX_BYTES];
+    struct user user = {.is_https_only = true, .ttl_ms = 1000, .created_ms = now_ms};
+    struct cs_buffer value = {0};
+    struct response response = {0};
+    memset(prefix, 1, sizeof prefix);
+    user.created_by = view_of(prefix, USER_ORIGIN_BYTES);
+    user.may_delegate = strchr(name, '/') == NULL;
+    user.grants[user.grant_count++] = (struct grant){view_of(prefix, prefix_bytes), true};
+    (void)snprintf((char *)user.digests.hash, CREDENTIAL_BYTES, "%s", name);
+    user_pack(&value, &user);
+    token_commands_apply(kv,
+                         &(struct operation){.number = OP_TOKEN_ADD,
+                                             .key = view_of_text(name),
+                                             .value = view_of_buffer(&value)},
+                         &response);
+    buffer_fini(&value);
+    return response.result.status;
+}
+
+/* Adds the users PREFIX0, PREFIX1 and so on, and returns how many fit. */
+static uint32_t fill(struct kv *kv, const char *prefix, size_t prefix_bytes)
+{
+    char name[CREDENTIAL_BYTES];
+    uint32_t count = 0;
+    enum cs_status status = CS_CREATED;
+    for (; status == CS_CREATED; count++) {
+        (void)snprintf(name, sizeof name, "%s%u", prefix, count);
+        status = add_to(kv, name, prefix_bytes, 1);
+    }
+    assert_int_equal(status, CS_TOO_MANY);
+    return count - 1;
+}
+
+static void no_parent_fills_the_table_for_others(void **state)
+{
+    (void)state;
+    struct kv *kv = kv_new();
+    char name[CREDENTIAL_BYTES];
+    for (uint32_t i = 0; i < 16; i++) {
+        (void)snprintf(name, sizeof name, "p%u", i);
+        assert_int_equal(add_to(kv, name, 0, 1), CS_CREATED);
+    }
+    assert_int_equal(fill(kv, "p0/", 0), LIMIT_USER_CHILDREN);
+    assert_int_equal(fill(kv, "p1/", 1024), 31);
+    for (uint32_t i = 2; i < 16; i++) {
+        (void)snprintf(name, sizeof name, "p%u/", i);
+        (void)fill(kv, name, 0);
+    }
+    assert_int_equal(fill(kv, "top", 0), LIMIT_USERS / 4);
+    assert_int_equal(add_to(kv, "p15/x", 0, 2000), CS_TOO_MANY); // others' stay a week
+    assert_int_equal(add_to(kv, "p15/x", 0, (uint64_t)8 * DAY_MS), CS_CREATED);
+    assert_int_equal(kv_user_count(kv), 16 + LIMIT_USERS / 4 + 1);
+    kv_destroy(&kv);
+}
+
+static void expired_children_make_room_for_a_sibling(void **state)
+{
+    (void)state;
+    struct kv *kv = kv_new();
+    assert_int_equal(add_to(kv, "p", 0, DAY_MS), CS_CREATED);
+    (void)fill(kv, "p/", 0);
+    assert_int_equal(add_to(kv, "p/x", 0, 1000), CS_TOO_MANY);
+    assert_int_equal(add_to(kv, "p/x", 0, 1001), CS_CREATED);
+    kv_destroy(&kv);
+}
+
+static void the_largest_list_fits_a_response(void **state)
+{
+    (void)state;
+    struct kv *kv = kv_new();
+    struct cs_buffer text = {0};
+    assert_true(fill(kv, "t", 120) > 4000);
+    token_list_write(kv, 0, &text);
+    assert_in_range(text.bytes, 3000000, LIMIT_CLIENT_ANSWER_BYTES - 4096);
+    buffer_fini(&text);
+    kv_destroy(&kv);
+}
+
+static void at_level_6_nothing_new_is_logged(void **state)
+{
+    (void)state;
+    struct kv *kv = kv_of(secure.leader);
+    struct callers *callers = &secure.nodes->node[secure.leader].service->callers;
+    const struct request refused[] = {secure_token_add("root", "a", "{'ttl_ms':5}"),
+                                      secure_token_add("root", "a", "{'delegate':true}"),
+                                      secure_token_add("root", "a", "{'quota_bytes':5}"),
+                                      secure_token_add("root", "pay/a", "{'ttl_ms':0}")};
+    static uint8_t storage[USER_VALUE_BYTES_MAX];
+    struct request plain = secure_token_add("root", "a", "{'delegate':false,'ttl_ms':0}");
+    nodes_run(secure.nodes, 1100);
+    kv->level = LEVEL_BASE;
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
+        assert_int_equal(
+            nodes_status_of(secure.nodes, secure_send(secure.leader, refused[i])),
+            CS_OLD_RELEASE);
+        kv->level = LEVEL_BASE;
+    }
+    new_users_stamp(callers, stored("web"), &plain, storage);
+    assert_true(kv_level_needed(kv, &plain.command) <= LEVEL_BASE);
+    callers_note_use(callers, stored("web"));
+    assert_int_equal(callers->uses.count, 0);
+}
+
+static void a_client_sets_none_of_the_clusters_fields(void **state)
+{
+    (void)state;
+    const struct user forged[] = {{.created_ms = 1},
+                                  {.created_by = view_of_text("root")},
+                                  {.expires_ms = 1},
+                                  {.last_used_ms = 1}};
+    struct user user;
+    struct error error;
+    for (size_t i = 0; i < sizeof forged / sizeof *forged; i++) {
+        struct cs_buffer value = {0};
+        user_pack(&value, &forged[i]);
+        const struct operation add = {.number = OP_TOKEN_ADD,
+                                      .key = view_of_text("a"),
+                                      .value = view_of_buffer(&value)};
+        assert_false(user_unpack_request(&add, &user, &error));
+        assert_non_null(strstr(error.text, "has no field"));
+        buffer_fini(&value);
+    }
+    assert_false(
+        user_unpack_request(&(struct operation){.number = OP_TOKEN_USE}, &user, &error));
+}
+
+#define TERMS_TEST(name) cmocka_unit_test_setup_teardown(name, setup, secure_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TERMS_TEST(a_parents_expiry_ends_the_waits_of_its_child_on_all_nodes),
+        TERMS_TEST(a_child_lasts_a_day_and_then_frees_its_name),
+        TERMS_TEST(a_wrong_clock_refuses_a_token_and_destroys_nothing),
+        TERMS_TEST(declaring_a_token_again_does_not_extend_it),
+        TERMS_TEST(a_child_gets_no_more_than_its_parent_has),
+        TERMS_TEST(a_parent_manages_only_its_children),
+        TERMS_TEST(a_certificate_names_no_child),
+        TERMS_TEST(children_end_with_their_parent),
+        TERMS_TEST(only_a_new_secret_of_the_parent_ends_its_children),
+        TERMS_TEST(after_a_restore_a_child_needs_both_confirmations),
+        TERMS_TEST(narrowing_a_parent_ends_only_the_waits_that_need_the_right),
+        TERMS_TEST(a_write_has_the_rights_of_the_state_that_it_is_applied_to),
+        TERMS_TEST(a_new_right_works_on_a_node_that_lags),
+        TERMS_TEST(a_lease_cannot_keep_a_key_that_its_token_has_lost),
+        TERMS_TEST(the_list_has_the_origin_and_the_last_use_to_within_an_hour),
+        cmocka_unit_test(no_parent_fills_the_table_for_others),
+        cmocka_unit_test(expired_children_make_room_for_a_sibling),
+        cmocka_unit_test(the_largest_list_fits_a_response),
+        TERMS_TEST(at_level_6_nothing_new_is_logged),
+        cmocka_unit_test(a_client_sets_none_of_the_clusters_fields),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
