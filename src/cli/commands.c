@@ -452,36 +452,40 @@ static const struct cli_command COMMANDS[] = {
      .operation = OP_LEADER,
      .run_client = cli_run_leader},
     {.name = "token",
-     .about = "add, list or revoke the tokens of a secure cluster",
+     .about = "add, change, list or revoke the tokens of a secure cluster",
      .example = "add web --write app/ --config consens.cfg >web.token",
      .usage =
       "usage: consens token add NAME [--read PREFIX]... [--write PREFIX]...\n"
-      "                         [--monitor] [--admin] [--https-only]\n"
-      "                         [--from FILE [--replace]] [OPTIONS]\n"
+      "                         [--monitor] [--admin] [--https-only] [--delegate]\n"
+      "                         [--ttl TIME] [--quota SIZE] [--from FILE [--replace]]\n"
+      "       consens token set NAME [RIGHTS] [--ttl TIME] [--quota SIZE]\n"
+      "                         [--delegate | --no-delegate] [OPTIONS]\n"
       "       consens token new [--ca FILE]\n"
-      "       consens token ls [OPTIONS]\n"
+      "       consens token ls [-l] [OPTIONS]\n"
       "       consens token rm NAME [OPTIONS]\n"
       "       consens token confirm NAME... | --all [OPTIONS]\n"
       "       consens token root [--config FILE] [--secret FILE]\n",
      .notes =
-      "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
-      "its watches and waits. confirm lets tokens in again that a restore has\n"
-      "suspended. These four need the secret of --config, or a token with --admin.\n"
+      "set changes a token, and keeps its secret. rm revokes it and its children on all\n"
+      "nodes, and ends their watches and waits. confirm lets tokens in again that a\n"
+      "restore has suspended. These, add and ls need the secret of --config, a token\n"
+      "with --admin, or for the names PARENT/CHILD that parent with --delegate.\n"
       "root prints the root token, and needs no running node. new prints a random\n"
       "token for --from, and needs neither a node nor settings.\n"
       "\n"
       "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
-     .subcommands = "add ls rm confirm root new ",
+     .subcommands = "add set ls rm confirm root new ",
      .takes = TAKES_SCOPE,
      .options = cli_token_options,
      .run_client = cli_run_token},
     {.name = "whoami",
      .about = "show the name and the rights of the token in use",
      .example = "--token-file web.token",
-     .usage = "usage: consens whoami [OPTIONS]\n",
+     .usage = "usage: consens whoami [-l] [OPTIONS]\n",
      .notes =
       "The exit code is 6 if the cluster does not accept the token.\n",
      .operation = OP_WHOAMI,
+     .options = cli_whoami_options,
      .run_client = cli_run_whoami},
     {.name = "snapshot",
      .about = "save, verify, restore or convert a backup",

@@ -74,7 +74,7 @@ extern const struct cli_option cli_bootstrap_options[], cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
     cli_server_options[], cli_snapshot_options[], cli_token_options[],
-    cli_version_options[];
+    cli_whoami_options[], cli_version_options[];
 
 int cli_run_bootstrap(int argc, char **argv);
 int cli_run_ca(int argc, char **argv);

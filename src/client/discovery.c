@@ -178,13 +178,15 @@ adopt_cluster(struct discovery *discovery, struct links *links, uint64_t cluster
  */
 static void confirm(struct link *link,
                     const struct node_tags *tags,
-                    enum cs_status status,
+                    const struct response *response,
                     const struct endpoints_report *report)
 {
-    if (status == CS_UNAUTHORIZED) {
+    if (response->result.status == CS_UNAUTHORIZED) {
+        const char *lapse = user_find_lapse(response->detail);
         link->denial = LINK_DENIED;
         link->report.refusal =
-            link->credential->prefix_bytes > 0
+            lapse != NULL ? lapse
+            : link->credential->prefix_bytes > 0
                 ? "the user's name or password is wrong"
                 : "the cluster has users; commands take one with --user NAME[:PASSWORD] "
                   "or in CONSENS_USER";
@@ -213,10 +215,10 @@ static void note_identity(struct links *links,
     identity->is_withheld = status == CS_UNAUTHORIZED && links->cluster == 0;
     if (status == CS_UNAUTHORIZED && links->cluster != 0 && response->id == IDENTITY_ID) {
         link->denial = LINK_DENIED;
+        const char *lapse = user_find_lapse(response->detail);
         link->report.refusal =
-            view_is_text(response->detail, USER_SUSPENDED)
-                ? USER_SUSPENDED
-                : "the node needs a valid token, or a user and a password";
+            lapse != NULL ? lapse
+                          : "the node needs a valid token, or a user and a password";
     }
     if (report != NULL && report->cluster != 0) {
         identity->cluster = report->cluster;
@@ -272,7 +274,7 @@ bool discovery_receive(struct discovery *discovery,
     link->report.has_responded = true;
     const struct node_tags *tags = links_awaited_tags(links, index);
     if (tags != NULL) { // nothing is learned, so that a short command looks up no names
-        confirm(link, tags, response->result.status, has_report ? &report : NULL);
+        confirm(link, tags, response, has_report ? &report : NULL);
         return true;
     }
     if (!discovery->is_on || !has_report) {

@@ -7,6 +7,7 @@
 #include "engine/kv/store/authors.h"
 #include "engine/service/reports/health.h"
 #include "engine/service/state.h"
+#include "engine/service/token_uses.h"
 
 #include <stdlib.h>
 
@@ -394,8 +395,8 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
         bool is_limited = !user->is_admin && service->settings.security == SERVICE_OPEN;
         return is_limited ? SERVICE_UNKNOWN : SERVICE_KNOWN;
     }
-    if (callers_is_suspended(&service->callers, caller)) {
-        return SERVICE_KNOWN; // a refused handshake could not say why (U16)
+    if (callers_find_lapse(&service->callers, caller) != NULL) {
+        return SERVICE_KNOWN; // a refused handshake could not say why (U16, U18)
     }
     if (barrier == NULL) {
         return SERVICE_UNKNOWN;
@@ -489,6 +490,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     audit_wait_flush(&service->responder.audited, &service->responder.callbacks, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);
+    token_uses_flush(&service->callers, &service->writes);
     etcd_admission_flush(&service->etcd_admission);
     registrar_flush(&service->registrar,
                     etcd_admission_is_current(&service->etcd_admission));
@@ -540,6 +542,8 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = smaller(next_ms, first != NULL ? first->deadline_ms.number : UINT64_MAX);
     next_ms = smaller(next_ms, logins_next_ms(&service->logins));
     next_ms = smaller(next_ms, announcer_next_ms(&service->announcer));
+    next_ms = smaller(next_ms, token_uses_next_ms(&service->callers));
+    next_ms = smaller(next_ms, revocation_next_ms(&service->revocation));
     next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));
     next_ms = smaller(next_ms, member_changes_next_ms(&service->changes));
     next_ms = smaller(next_ms, peer_reports_next_ms(&service->peer_reports));

@@ -109,8 +109,10 @@ struct failure failure_of(const struct response *response,
                           struct error *storage)
 {
     enum cs_status status = response->result.status;
-    if (view_is_text(response->detail, USER_SUSPENDED)) { // no new login would help
-        return (struct failure){ETCD_UNAUTHENTICATED, "consens: " USER_SUSPENDED};
+    const char *lapse = user_find_lapse(response->detail);
+    if (lapse != NULL) { // no new login would help
+        (void)error_set(storage, "consens: %s", lapse);
+        return (struct failure){ETCD_UNAUTHENTICATED, storage->text};
     }
     struct failure known = status == CS_CHANGE_REFUSED
                                ? failure_of_verdict(auth_verdict_of(response->detail))

@@ -98,7 +98,7 @@ static enum http_step plan(void *state, struct http_plan *out)
     } else if (route->operation == OP_TXN) {
         out->body_name = "txn";
         out->body_bytes_max = LIMIT_VALUE_BYTES;
-    } else if (route->operation == OP_TOKEN_ADD) {
+    } else if (route->operation == OP_TOKEN_ADD || route->operation == OP_TOKEN_SET) {
         out->body_name = "list of rights";
         out->body_bytes_max = TOKENS_BODY_BYTES_MAX;
     } else if (route->operation == OP_BRAKE) {

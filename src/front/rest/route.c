@@ -9,7 +9,7 @@
 #define ROOT_METHODS   "GET, HEAD, DELETE, OPTIONS"
 #define SERVER_METHODS "GET, HEAD, OPTIONS"
 #define POST_METHODS   "POST, OPTIONS"
-#define TOKEN_METHODS  "PUT, POST, DELETE, OPTIONS"
+#define TOKEN_METHODS  "PUT, POST, PATCH, DELETE, OPTIONS"
 #define MEMBER_METHODS "DELETE, OPTIONS"
 #define MEMBERS_PREFIX "/-/members/"
 #define SERVER_PREFIX  "/-/"
@@ -201,8 +201,8 @@ static bool find_verb(struct cs_view path, struct route *route, struct refusal *
 static bool find_token(struct cs_view path, struct route *route, struct refusal *refusal)
 {
     struct cs_view name = after(path, TOKENS_PREFIX);
-    const uint8_t *slash = memchr(name.data, '/', name.bytes);
-    size_t name_bytes = slash != NULL ? (size_t)(slash - name.data) : name.bytes;
+    const size_t verb_bytes = strlen("/confirm"); // a child's name has a slash too
+    size_t name_bytes = name.bytes >= verb_bytes ? name.bytes - verb_bytes : name.bytes;
     route->kind = ROUTE_TOKEN;
     route->allow = TOKEN_METHODS;
     if (view_is_text(view_of(name.data + name_bytes, name.bytes - name_bytes),
@@ -386,9 +386,10 @@ static bool choose_token_operation(struct cs_view method,
                                    struct route *route,
                                    struct refusal *refusal)
 {
-    bool is_removal = has_method(&RULES[OP_TOKEN_RM], method);
-    route->operation = is_removal ? OP_TOKEN_RM : OP_TOKEN_ADD;
-    return is_removal || has_method(&RULES[OP_TOKEN_ADD], method) ||
+    route->operation = has_method(&RULES[OP_TOKEN_RM], method)    ? OP_TOKEN_RM
+                       : has_method(&RULES[OP_TOKEN_SET], method) ? OP_TOKEN_SET
+                                                                  : OP_TOKEN_ADD;
+    return route->operation != OP_TOKEN_ADD || has_method(&RULES[OP_TOKEN_ADD], method) ||
            view_is_text(method, "POST") || refuse_method(route, method, refusal);
 }
 

@@ -89,8 +89,8 @@ bool audit_covers(const struct audit *audit, uint32_t operation)
                (right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
                 op_changes_etcd(operation));
     }
-    if (operation == OP_CALLERS) {
-        return false; // `consens top` asks every 2 s
+    if (operation == OP_CALLERS || operation == OP_TOKEN_USE) {
+        return false; // `consens top` asks every 2 s, and nobody orders a token_use
     }
     return settings->security != SERVICE_OPEN || settings->audits_writes ||
            operation == OP_AUTH_CHANGE || operation == OP_ERASE ||

@@ -3,6 +3,8 @@
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "base/timestamp.h"
+#include "engine/kv/auth/token_commands.h"
 #include "protocol/api/txn.h"
 #include "protocol/wire/auth_change.h"
 #include "protocol/wire/client_response.h"
@@ -174,21 +176,16 @@ static bool is_line_full(size_t bytes, size_t key_count)
     return bytes + (key_count - 1) * 4 * AUDIT_KEY_BYTES >= LINE_FULL_BYTES;
 }
 
-/* It repeats the head, so that it names the caller. */
-static void break_line(struct entry *entry)
-{
-    struct cs_buffer *out = entry->out;
-    text_append(out, "\n");
-    entry->line_start = out->bytes;
-    uint8_t *head = buffer_extend(out, entry->head_bytes);
-    memcpy(head, out->data, entry->head_bytes);
-    audit_add_number(out, "line", ++entry->line_count);
-}
-
+/* Begins a further line if need be. It repeats the head, so that it names the caller. */
 static void make_room(struct entry *entry, size_t key_count)
 {
-    if (is_line_full(entry->out->bytes - entry->line_start, key_count)) {
-        break_line(entry);
+    struct cs_buffer *out = entry->out;
+    if (is_line_full(out->bytes - entry->line_start, key_count)) {
+        text_append(out, "\n");
+        entry->line_start = out->bytes;
+        uint8_t *head = buffer_extend(out, entry->head_bytes);
+        memcpy(head, out->data, entry->head_bytes);
+        audit_add_number(out, "line", ++entry->line_count);
     }
 }
 
@@ -322,21 +319,6 @@ static void add_user(struct entry *entry, const struct user *user)
     buffer_fini(&packed);
 }
 
-/* A change of a parent also narrows its children. Each of them begins a line. */
-static void add_children(struct entry *entry, const struct kv *kv, struct cs_view parent)
-{
-    struct cs_buffer prefix = {0};
-    buffer_append(&prefix, parent.data, parent.bytes);
-    text_append(&prefix, "/");
-    for (const struct user *child = kv_user_after(kv, view_of_buffer(&prefix));
-         child != NULL && view_begins_with(child->name, view_of_buffer(&prefix));
-         child = kv_user_after(kv, child->name)) {
-        break_line(entry);
-        add_user(entry, child);
-    }
-    buffer_fini(&prefix);
-}
-
 static void add_member_change(struct entry *entry, struct cs_view value)
 {
     static const char *const KINDS[] = {
@@ -373,7 +355,15 @@ void audit_add_effect(struct cs_buffer *out,
         const struct user *user = kv_user_by_name(kv, operation->key);
         if (user != NULL) {
             add_user(&entry, user);
-            add_children(&entry, kv, user->name);
+        }
+        make_room(&entry, 2);
+        if (user != NULL && user_expires_ms(user) != 0) {
+            text_format(out, " expires=%s",
+                        timestamp_format(user_expires_ms(user) / 1000, 0).text);
+        }
+        if (token_commands_removed_children(kv) > 0) {
+            audit_add_number(out, "removed_children",
+                             token_commands_removed_children(kv));
         }
     } else if (operation->number == OP_MEMBER_ENTRY) {
         add_member_change(&entry, operation->value);

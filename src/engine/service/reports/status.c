@@ -11,9 +11,9 @@
 #include "engine/service/reports/health.h"
 #include "engine/service/reports/memory_report.h"
 #include "engine/service/reports/share_report.h"
+#include "engine/service/results/token_list.h"
 #include "engine/wal/fields.h"
 #include "protocol/wire/traffic.h"
-#include "protocol/wire/user.h"
 
 #include <stdio.h>
 
@@ -490,7 +490,7 @@ static enum cs_status respond_whoami(const struct status_facts *facts,
     if (facts->user->account != NULL) {
         account_report_write(replica_state(facts->replica), facts->user->account, &json);
     } else {
-        user_put_json(&json, facts->user);
+        token_list_put_one(&json, replica_state(facts->replica), facts->user);
     }
     buffer_append(text, "\n", 1);
     return CS_OK;
