@@ -240,6 +240,8 @@ struct consens_item {
     // exist, or the change is part of a resync.
     const struct consens_item *previous;
     uint64_t lease; // of etcd's API, in the results of a txn; 0: none, or not reported
+    // With consens_request_set_users(): who wrote or deleted the key. NULL: nobody, or unknown.
+    const char *user;
 };
 
 struct consens_result { // of one operation of a txn
@@ -310,6 +312,7 @@ struct consens_answer {
     uint64_t time_s;   // get, head of the past: Unix time of the change; 0: not recorded
     uint64_t cluster;  // identifies the cluster of a result; 0: not known
     uint64_t grace_ms; // for `consens lock`: how long a lock's last holder may still run
+    const char *user;  // get, head: who wrote the key last; NULL: unknown
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */
@@ -542,6 +545,8 @@ CONSENS_API void consens_request_set_limit(consens_request_t *request, uint32_t 
  * (`is_folder`): their common prefix up to the delimiter. */
 CONSENS_API void consens_request_set_delimiter(consens_request_t *request,
                                                char delimiter);
+/* For list and watch: sets each item's `user`. */
+CONSENS_API void consens_request_set_users(consens_request_t *request);
 /* For list and watch: omits the values. */
 CONSENS_API void consens_request_set_keys_only(consens_request_t *request);
 /* For list, clear and watch: makes the prefix the first key of a range, which ends before `end`. An

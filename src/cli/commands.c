@@ -148,9 +148,9 @@ static const struct cli_command COMMANDS[] = {
       "printf %b decodes both. With --json, the lines are those of GET /PREFIX?watch.\n"
       "\n"
       "COMMAND runs for one change at a time, with the value on stdin and with\n"
-      "CONSENS_KEY, CONSENS_REASON, CONSENS_REVISION and CONSENS_SINCE (the revision\n"
-      "to resume from) in its environment. With --latest, a slow COMMAND skips\n"
-      "intermediate values. Signals are forwarded to it.\n"
+      "CONSENS_KEY, CONSENS_REASON, CONSENS_WRITER, CONSENS_REVISION and CONSENS_SINCE\n"
+      "(the revision to resume from) in its environment. With --latest, a slow COMMAND\n"
+      "skips intermediate values. Signals are forwarded to it.\n"
       "A COMMAND that fails is reported on stderr and not repeated; sync repeats it.\n",
      .operation = OP_WATCH,
      .takes_job = true,

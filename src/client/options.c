@@ -162,6 +162,11 @@ void consens_request_set_delimiter(consens_request_t *request, char delimiter)
     set_text(request, OPTION_DELIMITER, view_of(&delimiter, 1));
 }
 
+void consens_request_set_users(consens_request_t *request)
+{
+    set_number(request, OPTION_USERS, 0);
+}
+
 void consens_request_set_keys_only(consens_request_t *request)
 {
     set_number(request, OPTION_KEYS, 0);

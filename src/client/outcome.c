@@ -181,6 +181,7 @@ static struct consens_item keep_item(uint8_t **at, const struct response_item *i
         .owner = keep_if_any(at, item->owner),
         .owner_bytes = item->owner.bytes,
         .lease = item->lease,
+        .user = keep_if_any(at, item->user),
     };
 }
 
@@ -281,7 +282,7 @@ void outcome_init_from_reply(struct outcome *outcome,
                              size_t storage_bytes)
 {
     // In packed items and results, each text has a header that makes up for its terminator.
-    enum { TERMINATORS = 8 };
+    enum { TERMINATORS = 9 };
     const struct key_result *result = &response->result;
     struct consens_answer *answer = &outcome->answer;
     *answer = answer_of(response);
@@ -290,8 +291,9 @@ void outcome_init_from_reply(struct outcome *outcome,
     struct cs_view name = view_of_text(endpoint);
     size_t text_bytes = response->word.bytes + detail.bytes + response->leader.bytes +
                         response->durability.bytes + response->branch.bytes +
-                        result->value.bytes + result->owner.bytes + name.bytes +
-                        result->items.bytes + response->results.bytes + TERMINATORS;
+                        result->value.bytes + result->owner.bytes + result->user.bytes +
+                        name.bytes + result->items.bytes + response->results.bytes +
+                        TERMINATORS;
     size_t arrays_bytes = 0;
     CHECK(measure(response, &arrays_bytes));
     size_t bytes = arrays_bytes + text_bytes;
@@ -310,6 +312,7 @@ void outcome_init_from_reply(struct outcome *outcome,
     answer->value =
         result->has_value && response->list_count == 0 ? keep(at, result->value) : NULL;
     answer->owner = keep_if_any(at, result->owner);
+    answer->user = keep_if_any(at, result->user);
     answer->endpoint = keep_if_any(at, name);
 }
 

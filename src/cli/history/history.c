@@ -28,6 +28,8 @@ const struct cli_option cli_history_options[] = {
      .help = "with --prefix: only from this time on, such as 09:00 or 24h"},
     {"limit", "N", CLI_FIELD(struct remote, values[OPTION_LIMIT]),
      .help = "only the latest N changes; with --prefix, 1000 by default"},
+    {"users", NULL, CLI_FIELD(struct remote, shows_users),
+     .help = "print who made each change, also into a pipe"},
     {0},
 };
 
@@ -83,11 +85,13 @@ static int step(struct history_walk *walk, const struct consens_answer *read)
     struct prefix_write change = {read->item_revision,
                                   .event = items_name_event(REASON_WRITTEN)};
     int code = CLI_OK;
+    walk_set_user(&change, read->user);
     walk->cursor = cluster_query_is_readable(read) ? read->revision : walk->cursor;
     if (read->code == CONSENS_CHANGES_LOST && read->oldest_revision == 0) {
         consens_future_t *future = walk_read_key(walk, OP_HEAD, walk->cursor);
         change = (struct prefix_write){consens_future_get(future)->item_revision,
                                        .event = "erased"};
+        walk_set_user(&change, consens_future_get(future)->user);
         code = remote_check(walk->remote, consens_future_get(future));
         consens_future_destroy(&future);
     } else if (read->code == CONSENS_CHANGES_LOST) {
@@ -175,8 +179,9 @@ int cli_run_history(struct remote *remote)
         .key = view_of_text(remote->arguments.values[0]),
         .limit = remote->is_prefix ? limit : smaller(limit, WRITES_DEFAULT)};
     if (!remote->is_json) {
-        walk.table = table_of(remote->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\tKEYS"
-                                                : "REVISION\tTIME\tAGE\tEVENT\tVALUE");
+        walk.table =
+            table_of(remote->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\t!USER\tKEYS"
+                                       : "REVISION\tTIME\tAGE\tEVENT\t!USER\tVALUE");
     }
     struct error error = {0};
     if (remote->since != NULL && !read_since(remote->since, &walk.since_s, &error)) {

@@ -60,7 +60,8 @@ static int collect_last_writes(struct history_walk *walk)
     struct remote remote = *walk->remote;
     remote.values[OPTION_REVISION] = walk->oldest == 1 ? "1" : NULL;
     const struct key_scan scan = {remote.arguments.values[0], .is_keys_only = true,
-                                  .visit = take_page, .context = walk};
+                                  .wants_users = true, .visit = take_page,
+                                  .context = walk};
     return key_scan_run(&remote, walk->query.client, &scan);
 }
 

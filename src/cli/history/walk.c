@@ -124,6 +124,11 @@ void walk_drop_writes(struct history_walk *walk, size_t kept_count)
     }
 }
 
+void walk_set_user(struct prefix_write *write, const char *user)
+{
+    (void)snprintf(write->user, sizeof write->user, "%s", user != NULL ? user : "");
+}
+
 void walk_add_key(struct history_walk *walk,
                   const struct consens_item *item,
                   uint64_t revision)
@@ -146,6 +151,7 @@ void walk_add_key(struct history_walk *walk,
         walk_drop_writes(walk, walk->limit);
         memmove(write + 1, write, (walk->write_count++ - at) * sizeof *write);
         *write = (struct prefix_write){.revision = revision, .event = event};
+        walk_set_user(write, item->user);
     }
     write->event = strcmp(write->event, event) == 0 ? event : "mixed";
     if (write->key_count++ < KEYS_SHOWN) {
@@ -182,6 +188,7 @@ static int replay(struct window *window)
         consens_request_set_exact(request);
     }
     consens_request_set_every(request);
+    consens_request_set_users(request);
     consens_request_set_keys_only(request);
     consens_request_set_since(request, window->low);
     consens_future_t *future =
@@ -267,6 +274,9 @@ struct json walk_begin_line(struct history_walk *walk, const struct prefix_write
         json_put_u64(&json, "revision", write->revision);
         json_put_text(&json, "time", write->time_s != 0 ? time.text : NULL);
         json_put_text(&json, "event", write->event);
+        if (write->user[0] != '\0') {
+            json_put_bytes(&json, "user", view_of_text(write->user));
+        }
     } else {
         text_format(&walk->table.rows, "%" PRIu64 "\t%s\t", write->revision,
                     write->time_s != 0 ? time.text : "unknown");
@@ -276,6 +286,10 @@ struct json walk_begin_line(struct history_walk *walk, const struct prefix_write
                         write->time_s != 0 ? terminal_duration(age_s * 1000).text : "-");
         }
         text_append(&walk->table.rows, write->event);
+        if (walk->table.heading != NULL || walk->remote->shows_users) {
+            text_append(&walk->table.rows, "\t");
+            items_put_user(&walk->table.rows, view_of_text(write->user));
+        }
     }
     return json;
 }

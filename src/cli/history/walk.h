@@ -20,6 +20,7 @@ struct prefix_write { // the changes of one revision within the prefix
     uint64_t time_s; // 0: unknown
     uint64_t key_count;
     const char *event;
+    char user[LIMIT_ACCOUNT_NAME_BYTES + 1]; // empty: none
     struct cs_buffer keys[KEYS_SHOWN];
 };
 
@@ -54,6 +55,8 @@ uint64_t walk_find_time(struct history_walk *walk, uint64_t revision);
 int walk_choose_node(struct history_walk *walk, struct remote *remote);
 void walk_close(struct history_walk *walk);
 void walk_drop_writes(struct history_walk *walk, size_t kept_count);
+/* NULL: the write has no author. */
+void walk_set_user(struct prefix_write *write, const char *user);
 /* Adds a changed key to the write of its revision, unless that is too old for the limit. */
 void walk_add_key(struct history_walk *walk,
                   const struct consens_item *item,

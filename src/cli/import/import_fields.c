@@ -41,6 +41,7 @@ static const struct field_name {
     {"value", FIELD_VALUE, CONSENS | ETCD | CONSUL, false},
     {"revision", FIELD_REVISION, CONSENS, false},
     {"created", FIELD_UNUSED, CONSENS, false},
+    {"user", FIELD_UNUSED, CONSENS, false},
     {"version", FIELD_UNUSED, CONSENS | ETCD, false},
     {"ttl_ms", FIELD_TTL, CONSENS | ETCD | CONSUL, false},
     {"owner", FIELD_OWNER, CONSENS | ETCD | CONSUL, false},

@@ -178,7 +178,8 @@ static void queue_event(struct watch *watch, const struct response *event)
         const struct change change = {.key = item.key,
                                       .revision = revision_of(event, &item),
                                       .reason = item.reason,
-                                      .value = item.value};
+                                      .value = item.value,
+                                      .user = item.user};
         watch_queue_put(queue, &change);
     }
     queue->complete = event->revision;
@@ -207,6 +208,10 @@ static void put_change(struct watch *watch, uint64_t since, const struct change 
     bool is_truncated = value.bytes > SHOWN_BYTES && terminal_is(stdout);
     text_format(out, "%llu %s ", (unsigned long long)since,
                 items_name_event(change->reason));
+    if (watch->remote->flags[OPTION_USERS]) {
+        put_key(out, change->user.bytes > 0 ? change->user : view_of_text("-"));
+        text_append(out, " ");
+    }
     put_key(out, change->key);
     if (change->reason == REASON_WRITTEN && !watch->remote->flags[OPTION_KEYS]) {
         text_append(out, " ");
@@ -295,6 +300,7 @@ static void start(struct watch *watch, const struct change *change)
     char number[64];
     char since[64];
     char reason[64];
+    char writer[64 + LIMIT_ACCOUNT_NAME_BYTES];
     text_append(&key, "CONSENS_KEY=");
     buffer_append(&key, change->key.data, change->key.bytes);
     buffer_append(&key, "", 1);
@@ -304,7 +310,10 @@ static void start(struct watch *watch, const struct change *change)
                    (unsigned long long)change->since);
     (void)snprintf(reason, sizeof reason, "CONSENS_REASON=%s",
                    items_name_event(change->reason));
-    const char *const variables[] = {(const char *)key.data, number, since, reason, NULL};
+    (void)snprintf(writer, sizeof writer, "CONSENS_WRITER=%.*s", (int)change->user.bytes,
+                   change->user.bytes > 0 ? (const char *)change->user.data : "");
+    const char *const variables[] = {
+        (const char *)key.data, number, since, reason, writer, NULL};
     struct child child = {.command = watch->remote->command,
                           .argv = watch->child_argv,
                           .variables = variables,
@@ -470,6 +479,7 @@ static consens_request_t *request_watch(const struct watch *watch)
         consens_request_watch(watch->prefix, strlen(watch->prefix));
     (void)remote_set_options(remote, request); // --timeout; begin() has checked it
     consens_request_set_since(request, watch->since);
+    consens_request_set_users(request);
     if (remote->flags[OPTION_EXACT]) {
         consens_request_set_exact(request);
     }

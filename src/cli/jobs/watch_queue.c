@@ -14,7 +14,8 @@ struct watch_queue_key {
     uint64_t revision;
     uint64_t since; // `complete` when the key was queued
     enum change_reason reason;
-    struct cs_buffer value;
+    struct cs_buffer value; // followed by the user's name
+    size_t user_bytes;
 };
 
 static int compare(const void *one, const void *other)
@@ -115,6 +116,8 @@ void watch_queue_put(struct watch_queue *queue, const struct change *change)
     key->reason = change->reason;
     key->value.bytes = 0;
     buffer_append(&key->value, change->value.data, change->value.bytes);
+    buffer_append(&key->value, change->user.data, change->user.bytes);
+    key->user_bytes = change->user.bytes;
     queue->waiting_bytes += size_of(key);
 }
 
@@ -180,10 +183,15 @@ bool watch_queue_take(struct watch_queue *queue, struct change *out_change)
     key->is_waiting = false;
     queue->taken = key;
     const struct watch_queue_key *next = TAILQ_FIRST(&queue->waiting);
-    *out_change = (struct change){.key = key->key,
-                                  .revision = key->revision,
-                                  .reason = key->reason,
-                                  .value = view_of_buffer(&key->value),
-                                  .since = next != NULL ? next->since : queue->complete};
+    const size_t value_bytes = key->value.bytes - key->user_bytes;
+    *out_change = (struct change){
+        .key = key->key,
+        .revision = key->revision,
+        .reason = key->reason,
+        .value = view_of(key->value.data, value_bytes),
+        .user = key->user_bytes == 0
+                    ? view_of(NULL, 0)
+                    : view_of(key->value.data + value_bytes, key->user_bytes),
+        .since = next != NULL ? next->since : queue->complete};
     return true;
 }

@@ -35,6 +35,7 @@ struct change {
     uint64_t revision;
     enum change_reason reason;
     struct cs_view value;
+    struct cs_view user;
     uint64_t since; // output: resuming here misses no queued change
 };
 

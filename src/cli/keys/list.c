@@ -66,6 +66,7 @@ struct list_output {
     uint64_t group_keys;
     uint64_t group_bytes;
     bool is_long;
+    bool has_users;
     bool has_values;
     struct table table; // without a heading, the lines are not aligned
 };
@@ -95,7 +96,7 @@ static void put_mark(struct list_output *listing, const char *mark)
 }
 
 /*
- * For -l: key, TTL, revision and value, separated by tabs. The TTL is as --ttl takes it, or else
+ * For -l: key, TTL, revision, user and value, separated by tabs. The TTL is as --ttl takes it, or else
  * says what the key ends with. The value is last, because it alone may be empty.
  */
 static void put_long(struct list_output *listing, const struct response_item *item)
@@ -112,6 +113,10 @@ static void put_long(struct list_output *listing, const struct response_item *it
         duration_append(out, item->ttl_ms);
         text_append(out, "\t");
         text_append_u64(out, item->modified_revision);
+    }
+    if (listing->has_users) {
+        text_append(out, "\t");
+        items_put_user(out, item->user);
     }
     if (listing->has_values) {
         text_append(out, "\t");
@@ -357,7 +362,8 @@ static bool check_long(const struct remote *remote)
 
 int cli_run_list(struct remote *remote)
 {
-    const bool is_long = remote->shows_all;
+    const bool is_long =
+        remote->shows_all || (remote->flags[OPTION_USERS] && !remote->is_json);
     struct key_scan scan = {.wants_leases = is_long || remote->is_json};
     if (remote->ends_with_zero &&
         (scan.wants_leases || remote->shows_sizes || remote->flags[OPTION_COUNT_KEYS])) {
@@ -377,16 +383,19 @@ int cli_run_list(struct remote *remote)
     }
     scan.is_keys_only = !remote->shows_sizes &&
                         (!(remote->is_json || is_long) || remote->flags[OPTION_KEYS]);
+    scan.wants_users = scan.wants_leases;
     if (remote->flags[OPTION_COUNT_KEYS]) {
         scan = (struct key_scan){.is_keys_only = true, .limit = 1};
     }
     struct list_output listing = {.is_json = remote->is_json,
                                   .is_terminal = terminal_is(stdout),
                                   .is_long = is_long,
+                                  .has_users =
+                                      remote->flags[OPTION_USERS] || terminal_is(stdout),
                                   .has_values = !scan.is_keys_only};
     if (is_long) {
-        listing.table = table_of(listing.has_values ? "KEY\tTTL\tREVISION\t~VALUE"
-                                                    : "KEY\tTTL\tREVISION");
+        listing.table = table_of(listing.has_values ? "KEY\tTTL\tREVISION\t!USER\t~VALUE"
+                                                    : "KEY\tTTL\tREVISION\t!USER");
     } else if (remote->shows_sizes && !remote->is_json) {
         // The last group comes after the last page, and must not shift the columns.
         listing.table = table_of(">    SIZE\t>    KEYS\tNAME");

@@ -3,9 +3,16 @@
  */
 #include "cli/remote/items.h"
 
+#include "base/escape.h"
+
 const char *items_name_event(enum change_reason reason)
 {
     return reason == REASON_WRITTEN ? "put" : change_reason_word(reason);
+}
+
+void items_put_user(struct cs_buffer *out, struct cs_view user)
+{
+    escape_append(out, user.bytes > 0 ? user : view_of_text("-"));
 }
 
 struct response_item items_convert(const struct consens_item *item)
@@ -21,6 +28,7 @@ struct response_item items_convert(const struct consens_item *item)
         .version = item->version,
         .ttl_ms = item->ttl_ms,
         .owner = view_of(item->owner, item->owner_bytes),
+        .user = view_of_text(item->user),
     };
 }
 

@@ -15,6 +15,8 @@
 const char *items_name_event(enum change_reason reason);
 
 /* Leaves out the previous item. */
+/* Appends the escaped name of a change's author, or "-" if it has none. */
+void items_put_user(struct cs_buffer *out, struct cs_view user);
 struct response_item items_convert(const struct consens_item *item);
 /* Appends the packed items, each with its previous item. */
 void items_pack(struct cs_buffer *out,

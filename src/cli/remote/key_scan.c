@@ -18,6 +18,9 @@ static consens_request_t *request_list(const struct remote *remote,
     if (scan->is_keys_only) {
         consens_request_set_keys_only(request);
     }
+    if (scan->wants_users) {
+        consens_request_set_users(request);
+    }
     if (scan->wants_leases) {
         request_set_option(request, OPTION_LEASES, (struct option_value){0});
     }

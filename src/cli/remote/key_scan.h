@@ -16,6 +16,7 @@ struct key_scan {
     const char *prefix; // NULL: all keys
     bool is_keys_only;
     bool wants_leases; // in the items
+    bool wants_users;  // likewise
     uint64_t limit;    // total number of keys; 0: no limit
     key_scan_visitor *visit;
     void *context;

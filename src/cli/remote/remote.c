@@ -187,6 +187,9 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     }
     const struct consens_result details = items_details_of(answer);
     items_put_details(&json, &details);
+    if (answer->user != NULL) {
+        json_put_bytes(&json, "user", view_of_text(answer->user));
+    }
     if (answer->current_revision != 0) {
         json_put_u64(&json, "current_revision", answer->current_revision);
     }

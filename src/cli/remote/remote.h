@@ -114,6 +114,7 @@ struct remote {
     bool shows_sizes;     // ls --sizes
     bool ends_with_zero;  // ls -0
     bool is_prefix;       // history --prefix
+    bool shows_users;     // history --users
     const char *since;    // history --since
     bool keeps_leases;    // import --keep-leases
     const char *backup;   // --from

@@ -10,7 +10,7 @@ enum { GAP = 2, CUT_COLUMNS_MIN = 12, OTHER_COLUMNS_MIN = 24 };
 static const char CUT[] = "...";
 
 struct column {
-    bool is_right, is_optional, is_cut; // the marks
+    bool is_right, is_optional, needs_content, is_cut; // the marks
     bool has_content;
     bool is_omitted;
 };
@@ -27,6 +27,7 @@ static size_t read_heading(const char *heading, struct column *out, struct cs_bu
     struct cs_view rest = view_of_text(heading);
     size_t count = 0;
     for (struct cs_view title; text_take_part(&rest, '\t', &title); count++) {
+        out[count].needs_content = text_take_prefix(&title, "!");
         out[count].is_optional = text_take_prefix(&title, "?");
         out[count].is_right = text_take_prefix(&title, ">");
         out[count].is_cut = text_take_prefix(&title, "~");
@@ -55,11 +56,14 @@ static void widen(struct table *table, struct column *columns, struct cs_view ro
     }
 }
 
-static void omit_columns(const struct table *table, struct column *columns, size_t count)
+static void omit_columns(struct table *table, struct column *columns, size_t count)
 {
-    size_t width = (count - 1) * GAP;
+    size_t width = 0;
     for (size_t i = 0; i < count; i++) {
-        width += table->widths[i];
+        table->is_blank[i] |=
+            !table->has_begun && columns[i].needs_content && !columns[i].has_content;
+        columns[i].is_omitted = table->is_blank[i];
+        width += table->is_blank[i] ? 0 : table->widths[i] + (i > 0 ? GAP : 0);
     }
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = count; i-- > 0 && width > table->columns;) {

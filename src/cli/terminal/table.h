@@ -17,11 +17,13 @@ struct table {
      * The titles, separated by tabs. Marks before a title:
      *   >  align the column to the right
      *   ?  omit it if the table is too wide: first those with only "0" and "-", and from the right
+     *   !  omit it if the first page has only "0" and "-"
      *   ~  of the last column: cut long cells, which otherwise overflow
      */
     const char *heading;
     size_t columns;                   // of the screen; SIZE_MAX: unlimited
     size_t widths[TABLE_COLUMNS_MAX]; // start as 0, and grow from page to page
+    bool is_blank[TABLE_COLUMNS_MAX]; // and therefore omitted
     bool has_begun;
     struct cs_buffer rows; // of the next page
 };

@@ -86,6 +86,7 @@ bool json_form_serve(struct exchange *exchange)
     exchange->has_arguments = true;
     struct request request = serve_request_of(exchange);
     struct response response;
+    request.wants_users = exchange->route.operation == OP_LIST;
     if (!(op_is_write(exchange->route.operation)
               ? write_call(exchange, &request, &response)
               : read_call(exchange, &request, &response))) {

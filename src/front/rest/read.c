@@ -215,6 +215,7 @@ bool read_serve_list(struct exchange *exchange)
     request.command.op.listing.keys_only =
         type == ACCEPT_TEXT || exchange->request->is_head;
     request.wants_leases = !request.command.op.listing.keys_only; // an import needs them
+    request.wants_users = request.wants_leases;
     if (request.command.op.listing.counts) {
         return count_keys(exchange, &request);
     }

@@ -144,6 +144,16 @@ put_unless_zero(struct cs_buffer *out, const char *name, uint64_t value)
     }
 }
 
+/* Omits an empty text. */
+static void put_encoded(struct cs_buffer *fields, const char *name, struct cs_view text)
+{
+    if (text.bytes > 0) {
+        text_append(fields, name);
+        paths_put_value(fields, text);
+        text_append(fields, "\r\n");
+    }
+}
+
 static void put_key_labels(struct cs_buffer *fields, const struct labels *labels)
 {
     if (labels->etag_revision != 0) {
@@ -153,11 +163,8 @@ static void put_key_labels(struct cs_buffer *fields, const struct labels *labels
     put_unless_zero(fields, "Consens-Version: ", labels->version);
     put_unless_zero(fields, "Consens-TTL-Ms: ", labels->ttl_ms);
     put_unless_zero(fields, "Consens-TTL-Left-Ms: ", labels->ttl_left_ms);
-    if (labels->owner.bytes > 0) {
-        text_append(fields, "Consens-Owner: ");
-        paths_put_value(fields, labels->owner);
-        text_append(fields, "\r\n");
-    }
+    put_encoded(fields, "Consens-Owner: ", labels->owner);
+    put_encoded(fields, "Consens-User: ", labels->user);
 }
 
 void reply_put_labels(struct http_reply *reply,

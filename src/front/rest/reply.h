@@ -33,6 +33,7 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     uint64_t ttl_ms;
     uint64_t ttl_left_ms;
     struct cs_view owner;
+    struct cs_view user;
     bool is_replay; // repeats the first response to an idempotency key
     bool is_gone;   // the lock of that response no longer exists
     bool has_count;

@@ -233,6 +233,7 @@ void serve_label(struct exchange *exchange, const struct response *response)
     labels->ttl_ms = response->result.ttl_ms;
     labels->ttl_left_ms = response->result.ttl_left_ms;
     labels->owner = response->result.owner;
+    labels->user = response->result.user;
     labels->lost_revision = preferred != response->revision ? preferred : 0;
     labels->is_replay = response->is_replay;
     labels->is_gone = response->is_gone;

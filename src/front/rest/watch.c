@@ -245,6 +245,7 @@ bool watch_serve(struct exchange *exchange)
     watch->stream.is_large = key_bytes > LIMIT_SHORT_KEY_BYTES;
     watch->credential.source = watch->stream.is_large;
     watch->request = serve_request_of(exchange);
+    watch->request.wants_users = true;
     watch->request.caller = credential_caller(&watch->credential);
     watch->request.command.op.key = view_of(watch->key, key_bytes);
     if (end.bytes > 0) {

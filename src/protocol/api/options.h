@@ -154,6 +154,8 @@ enum option_form { // in msgpack; in HTTP and on the command line
       HTTP("heartbeat", NO_HEADER, 0), NO_CLI)                                           \
     X(LEASES, "leases", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                      \
       BOOL(wants_leases), NO_HTTP, NO_CLI)                                               \
+    X(USERS, "users", TAKES_KEYS, FORM_FLAG, 0, 0, BOOL(wants_users), NO_HTTP,           \
+      CLI("users", NULL, 0, "also print the user who made each change"))                 \
     X(PARTIAL, "partial", TAKES_SCOPE, FORM_FLAG, 0, 0,                                  \
       BOOL(command.op.scope.is_partial), HTTP("partial", NO_HEADER, 0),                  \
       CLI("partial", NULL, 0, "allow a prefix that does not end in / or :"))             \

@@ -145,6 +145,7 @@ struct request {
     bool is_etcd;
     bool must_be_undoable; // it is refused if the history cannot hold what it deletes
     bool wants_leases;     // the items of a list have their leases
+    bool wants_users;      // those of a list or a watch have their authors' names
     // The client takes long keys in responses. Otherwise the port sets the second flag.
     bool wants_long_keys;
     bool needs_short_keys;

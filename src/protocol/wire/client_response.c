@@ -3,8 +3,8 @@
  *
  *   response       98 id code revision item_revision created_revision version value|nil info|nil
  *   item           97 key value|nil modified created version ttl_ms owner
- *                  98 ... lease | 99 ... lease previous
- *                  92 key reason | 93 key reason previous      a deleted key
+ *                  98 ... lease | 99 ... lease previous | 9a ... lease previous|nil user
+ *                  92 key reason | 93 ... previous | 94 ... previous|nil user     a deleted key
  *                  91 key                             a common prefix
  *   sent result    95 code item_revision created_revision version value|nil
  *   stored result  96 status item_revision created_revision version has_value value
@@ -120,7 +120,7 @@ static inline bool has_details(const struct key_result *result)
 {
     return result->ttl_ms != 0 || result->ttl_left_ms != 0 || result->owner.bytes > 0 ||
            result->lease != 0 || result->item_count > 0 || result->has_more_items ||
-           result->has_count;
+           result->has_count || result->user.bytes > 0;
 }
 
 static inline void
@@ -139,6 +139,10 @@ static void put_details(struct writer_map *map, const struct key_result *result)
     if (result->owner.bytes > 0) {
         writer_put_key(map, "owner");
         writer_put_bytes(map->out, result->owner);
+    }
+    if (result->user.bytes > 0) {
+        writer_put_key(map, "user");
+        writer_put_bytes(map->out, result->user);
     }
     if (result->item_count > 0) {
         writer_put_key(map, "items");
@@ -173,6 +177,8 @@ static void take_detail(struct reader *reader, struct cs_view key, struct key_re
         out->lease = reader_take_u64(reader, UINT64_MAX);
     } else if (view_is_text(key, "owner")) {
         out->owner = reader_take_bytes(reader, SIZE_MAX);
+    } else if (view_is_text(key, "user")) {
+        out->user = reader_take_bytes(reader, SIZE_MAX);
     } else if (view_is_text(key, "items")) {
         out->items = take_elements(reader, &out->item_count);
     } else if (view_is_text(key, "more_items")) {
@@ -241,15 +247,27 @@ void key_result_drop_reads(struct key_result *result)
 
 /* ---- items ----------------------------------------------------------------------------- */
 
+/* Appends the last fields of an item, if it has them. */
+static void put_origin(struct cs_buffer *out, const struct response_item *item)
+{
+    buffer_append(out, item->previous.data, item->previous.bytes);
+    if (item->user.bytes > 0) {
+        if (item->previous.bytes == 0) {
+            writer_put_nil(out);
+        }
+        writer_put_bytes(out, item->user);
+    }
+}
+
 void response_item_pack(struct cs_buffer *out, const struct response_item *item)
 {
-    bool has_previous = item->previous.bytes > 0;
-    uint32_t extra_count = has_previous ? 2 : item->lease != 0 ? 1 : 0;
+    uint32_t origin_count = item->user.bytes > 0 ? 2 : item->previous.bytes > 0 ? 1 : 0;
+    uint32_t extra_count = origin_count + (origin_count > 0 || item->lease != 0 ? 1 : 0);
     if (item->reason != REASON_WRITTEN) {
-        writer_put_array(out, DELETED_ITEM_FIELDS + (has_previous ? 1 : 0));
+        writer_put_array(out, DELETED_ITEM_FIELDS + origin_count);
         writer_put_bytes(out, item->key);
         writer_put_word(out, REASONS[item->reason]);
-        buffer_append(out, item->previous.data, item->previous.bytes);
+        put_origin(out, item);
         return;
     }
     writer_put_array(out, item->is_prefix ? 1 : ITEM_FIELDS + extra_count);
@@ -269,7 +287,7 @@ void response_item_pack(struct cs_buffer *out, const struct response_item *item)
     writer_put_bytes(out, item->owner);
     if (extra_count > 0) {
         writer_put_u64(out, item->lease);
-        buffer_append(out, item->previous.data, item->previous.bytes);
+        put_origin(out, item);
     }
 }
 
@@ -287,10 +305,12 @@ static enum change_reason take_reason(struct reader *reader)
 bool response_item_take(struct cs_view *rest, struct response_item *out_item)
 {
     struct reader reader = reader_over(*rest, false);
-    uint32_t fields = reader_take_array(&reader, 1, ITEM_FIELDS + 2);
+    uint32_t fields = reader_take_array(&reader, 1, ITEM_FIELDS + 3);
+    bool is_deleted = fields >= DELETED_ITEM_FIELDS && fields <= DELETED_ITEM_FIELDS + 2;
+    uint32_t before_origin = is_deleted ? DELETED_ITEM_FIELDS : ITEM_FIELDS + 1;
     *out_item = (struct response_item){.key = reader_take_bytes(&reader, SIZE_MAX),
                                        .is_prefix = fields == 1};
-    if (fields == DELETED_ITEM_FIELDS || fields == DELETED_ITEM_FIELDS + 1) {
+    if (is_deleted) {
         out_item->reason = take_reason(&reader);
     } else if (fields > 1) {
         if (reader_is_at_unsigned(&reader)) {
@@ -305,10 +325,13 @@ bool response_item_take(struct cs_view *rest, struct response_item *out_item)
         out_item->owner = reader_take_bytes(&reader, SIZE_MAX);
         out_item->lease = fields > ITEM_FIELDS ? reader_take_u64(&reader, UINT64_MAX) : 0;
     }
-    if (fields == DELETED_ITEM_FIELDS + 1 || fields == ITEM_FIELDS + 2) {
+    if (fields > before_origin && !reader_take_nil(&reader)) {
         size_t from = reader.at;
         reader_skip(&reader);
         out_item->previous = reader_since(&reader, from);
+    }
+    if (fields > before_origin + 1) {
+        out_item->user = reader_take_bytes(&reader, SIZE_MAX);
     }
     return advance(rest, &reader);
 }

@@ -26,6 +26,9 @@ static void put_fields(struct json *json, const struct response_item *item)
     if (item->lease != 0) {
         json_put_i64(json, "lease", (int64_t)item->lease); // signed, as in etcd
     }
+    if (item->user.bytes > 0) {
+        json_put_bytes(json, "user", item->user);
+    }
 }
 
 static void put_item(struct json *json, const struct response_item *item)
@@ -103,6 +106,9 @@ void response_json_put_details(struct json *json, const struct key_result *resul
     }
     if (result->owner.bytes > 0) {
         json_put_bytes(json, "owner", result->owner);
+    }
+    if (result->user.bytes > 0) {
+        json_put_bytes(json, "user", result->user);
     }
     if (result->has_count) {
         json_put_u64(json, "count", result->count);

@@ -97,6 +97,7 @@ static struct response_item entry_of(const struct page_scan *scan,
     }
     struct response_item entry = response_item_of(item, !scan->query.listing.keys_only);
     entry.lease = scan->query.has_leases ? item->lease : 0;
+    entry.user = author_name(scan->query.has_users ? item->author : NULL);
     if (scan->query.omits_values && entry.has_value &&
         entry.value.bytes > PAGE_SMALL_VALUE_BYTES) {
         entry.omitted_bytes = entry.value.bytes;

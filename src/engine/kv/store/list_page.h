@@ -19,6 +19,7 @@ struct page_query {
     struct listing listing; // a limit of 0 yields no items, but has_more and the count
     uint64_t bytes_max;     // the page ends with the item that reaches this size
     bool has_leases;        // items have their lease ids
+    bool has_users;         // and their authors' names
     bool wants_last;        // with a count: page_read() skips to the last `limit` keys
     bool
         omits_values; // an item has only the size of a value above PAGE_SMALL_VALUE_BYTES
@@ -33,7 +34,7 @@ struct list_page {
     uint64_t lease; // of any key on this page, or possibly on a later one; 0: none
 };
 
-/* The item as a list or a watch sends it, without its lease id. */
+/* The item as a list or a watch sends it, without its lease id and its author. */
 struct response_item response_item_of(const struct kv_item *item, bool has_value);
 
 /* Appends the page's items. False: it would visit more keys than allowed, and is incomplete. */

@@ -30,6 +30,7 @@ static struct state_read read_of(const struct request *request)
                                .user = request->command.user,
                                .is_etcd = request->is_etcd,
                                .wants_leases = request->wants_leases,
+                               .wants_users = request->wants_users,
                                .page_bytes = request->caller.scan.page_bytes,
                                .scan_flags = request->caller.scan.flags};
 }

@@ -7,6 +7,7 @@
 #include "engine/kv/history/history.h"
 #include "engine/kv/kv.h"
 #include "engine/kv/pace.h"
+#include "engine/kv/store/authors.h"
 #include "engine/kv/store/list_page.h"
 #include "engine/replica/inspect.h"
 #include "engine/service/results/history_misses.h"
@@ -103,6 +104,7 @@ static struct key_result result_of(const struct state_read *read,
         .ttl_ms = item->ttl_ms,
         .owner = item->owner,
         .lease = item->lease,
+        .user = read->is_etcd ? view_of(NULL, 0) : item->user,
     };
 }
 
@@ -121,6 +123,7 @@ static bool try_key(const struct replica *replica,
     }
     struct response_item found = response_item_of(&item, true);
     found.lease = item.lease;
+    found.user = author_name(item.author);
     response->result = result_of(read, &found);
     if (is_current) {
         response->result.ttl_left_ms =
@@ -138,6 +141,7 @@ struct page_query read_query(const struct state_read *read)
             .listing = op->listing,
             .bytes_max = read->page_bytes != 0 ? read->page_bytes : LIMIT_LIST_BYTES,
             .has_leases = read->is_etcd || read->wants_leases,
+            .has_users = read->wants_users,
             .wants_last = (read->scan_flags & SCAN_WANTS_LAST) != 0,
             .omits_values = (read->scan_flags & SCAN_OMITS_VALUES) != 0};
     }
@@ -145,7 +149,8 @@ struct page_query read_query(const struct state_read *read)
         .range = {op->key, view_of(op->key.data, op->key.bytes + 1)},
         .listing = {.limit = 1, .keys_only = op->number == OP_HEAD},
         .bytes_max = LIMIT_LIST_BYTES,
-        .has_leases = true};
+        .has_leases = true,
+        .has_users = true};
 }
 
 struct response read_conclude(const struct replica *replica,

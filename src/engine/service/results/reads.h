@@ -19,6 +19,7 @@ struct state_read { // the part of a request that determines its result
     uint64_t user;
     bool is_etcd;
     bool wants_leases;
+    bool wants_users;
     uint32_t page_bytes; // these two: as in struct scan_step
     uint32_t scan_flags;
 };

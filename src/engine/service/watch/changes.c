@@ -154,9 +154,10 @@ bool changes_take(struct watches *watches, struct watcher *watcher)
     if (watcher->link == 0 || watcher->is_resyncing || watcher->is_split) {
         return take_revision(watches, watcher, WATCH_MESSAGE_BYTES);
     }
-    const uint64_t start[] = {watcher->link,      watcher->sent_revision,
-                              watcher->is_etcd,   watcher->wants_previous,
-                              watcher->keys_only, watcher->key_bytes};
+    const uint64_t start[] = {watcher->link,       watcher->sent_revision,
+                              watcher->is_etcd,    watcher->wants_previous,
+                              watcher->keys_only,  watcher->key_bytes,
+                              watcher->wants_users};
     const struct memo_key key = {
         view_of(start, sizeof start),
         view_of(watcher->key, watcher->key_bytes + watcher->end_bytes)};

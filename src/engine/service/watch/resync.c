@@ -86,7 +86,8 @@ static bool add_deletions(struct slice *slice, struct cs_view until)
     while (slice->has_deletion &&
            (until.data == NULL || view_compare(slice->deletion.key, until) < 0)) {
         struct response_item item = {.key = slice->deletion.key,
-                                     .reason = slice->deletion.reason};
+                                     .reason = slice->deletion.reason,
+                                     .user = author_name(slice->deletion.author)};
         if (!take_key(slice, item.key)) {
             return false;
         }

@@ -177,6 +177,7 @@ struct watcher *watches_add(struct watches *watches,
     watcher->ticket = from->ticket;
     watcher->watching = request->watching;
     watcher->keys_only = request->command.op.listing.keys_only;
+    watcher->wants_users = request->wants_users;
     watcher->wants_previous = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;
     watcher->is_etcd = request->is_etcd;
     watcher->needs_short_keys = request->needs_short_keys;
@@ -356,6 +357,7 @@ void watcher_pack_item(const struct watcher *watcher,
 {
     item->has_value = item->has_value && !watcher->keys_only;
     item->lease = watcher->is_etcd ? item->lease : 0;
+    item->user = watcher->wants_users ? item->user : view_of(NULL, 0);
     response_item_pack(out, item);
 }
 
@@ -371,6 +373,7 @@ struct response_item watch_item_of(const struct kv_item *item)
 {
     struct response_item result = response_item_of(item, true);
     result.lease = item->lease;
+    result.user = author_name(item->author);
     return result;
 }
 

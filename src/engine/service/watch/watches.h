@@ -15,6 +15,7 @@
 
 #include "base/limits/memo.h"
 #include "engine/kv/history/history.h"
+#include "engine/kv/store/authors.h"
 #include "engine/service/pending/postponed.h"
 #include "engine/service/pending/responder.h"
 #include "engine/service/watch/chains.h"
@@ -41,6 +42,7 @@ struct watcher {
     struct watching watching; // as requested
     bool keys_only;
     bool wants_previous;
+    bool wants_users;
     bool is_etcd;
     bool needs_short_keys;
     uint16_t long_key_bytes; // of the key that has therefore ended it, as if it were lost
