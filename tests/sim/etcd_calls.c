@@ -406,5 +406,13 @@ void etcd_deliver(struct world *world, struct node *node, uint64_t client)
           request.is_etcd, request.consistency,
           (unsigned long long)(request.past.revision + request.past.preferred +
                                request.watching.since));
+    static const struct token_digests ROOT = {.hash = "root", .key = "root"};
+    if (client % 2 == 0) { // the others are anonymous, and their changes have no author
+        service_set_roots(node->service, &ROOT, 1);
+        request.caller =
+            (struct caller){.kind = CREDENTIAL_HASH,
+                            .credential = view_of(ROOT.hash, CREDENTIAL_BYTES)};
+    }
+    request.wants_users = !request.is_etcd && op_takes(op->number, TAKES_KEYS);
     service_on_request(node->service, client, &request, call->delivered_ms);
 }

@@ -81,6 +81,9 @@ static void describe_change(struct world *world,
         return;
     }
     model_show(after, key, true, is_etcd, &etcd->wanted);
+    if (!is_etcd) {
+        model_show_author(after, key, &etcd->wanted);
+    }
     if (!wants_previous(watch) || before->items[key].version == 0) {
         return;
     }
@@ -88,6 +91,9 @@ static void describe_change(struct world *world,
         world->stats->etcd[ETCD_SAW_BARE]++;
     } else {
         model_show(before, key, true, is_etcd, &etcd->wanted);
+        if (!is_etcd) {
+            model_show_author(before, key, &etcd->wanted);
+        }
     }
 }
 

@@ -109,6 +109,13 @@ void model_show(const struct model *model,
     put_item(out, &item);
 }
 
+void model_show_author(const struct model *model, uint32_t key, struct cs_buffer *out)
+{
+    if (model->by_root[key]) {
+        put_word(out, view_of_text("root"));
+    }
+}
+
 void model_show_real(const struct response_item *item, struct cs_buffer *out)
 {
     const struct model_item shown = {.value = digest_of(item->value),
@@ -121,6 +128,9 @@ void model_show_real(const struct response_item *item, struct cs_buffer *out)
                                          model_find_key(item->owner) == MODEL_OWNER};
     put_word(out, item->key);
     put_item(out, &shown);
+    if (item->user.bytes > 0) {
+        put_word(out, item->user);
+    }
 }
 
 static void describe_step(const struct operation *step,
@@ -134,7 +144,8 @@ static void describe_step(const struct operation *step,
                                  .version = result->version,
                                  .ttl_ms = result->ttl_ms,
                                  .owner = result->owner,
-                                 .lease = result->lease};
+                                 .lease = result->lease,
+                                 .user = result->user};
     if (step->number == OP_GET) {
         model_show_real(&item, out);
         put_number(out, " expires", result->ttl_left_ms > 0);
@@ -211,12 +222,17 @@ void model_describe(const struct command *command,
 
 /* ---- reads ---- */
 
-static enum cs_status
-run_get(const struct model *model, const struct operation *get, struct cs_buffer *out)
+static enum cs_status run_get(const struct model *model,
+                              const struct operation *get,
+                              bool is_native,
+                              struct cs_buffer *out)
 {
     uint32_t key = model_find_key(get->key);
     const struct model_item *item = &model->items[key];
     model_show(model, key, true, true, out);
+    if (is_native && item->version > 0) {
+        model_show_author(model, key, out);
+    }
     put_number(out, " expires",
                item->ttl_ms > 0 || item->lease != 0 ||
                    (item->is_owned && model->items[MODEL_OWNER].ttl_ms > 0));
@@ -240,6 +256,9 @@ static enum cs_status run_list(const struct model *model,
             (list->lease == 0 || item->lease == list->lease) && count++ < limit) {
             model_show(model, key, !listing->keys_only && list->lease == 0, has_leases,
                        out);
+            if (!has_leases && list->lease == 0) { // a native list asks for the users
+                model_show_author(model, key, out);
+            }
         }
     }
     put_number(out, " more", count > limit);
@@ -309,6 +328,7 @@ static void sweep(struct model *model, uint64_t time_ms, uint64_t revision)
             (item->lease != 0 && model->leases[item->lease].ttl_ms == 0) ||
             (item->is_owned && model->items[MODEL_OWNER].version == 0)) {
             *item = (struct model_item){0};
+            model->by_root[key] = model->is_root;
             model->revision = revision;
         }
     }
@@ -318,6 +338,7 @@ bool model_expire(struct model *model, uint64_t time_ms)
 {
     uint64_t revision = model->revision + 1;
     bool has_ended = false;
+    model->is_root = false;
     for (uint32_t id = 1; id <= MODEL_LEASES; id++) {
         if (model->leases[id].ttl_ms > 0 && model->leases[id].deadline_ms <= time_ms) {
             model->leases[id] = (struct model_lease){0};
@@ -361,6 +382,7 @@ static enum cs_status run_put(struct model *model,
     }
     item->deadline_ms =
         time_ms + (put->ttl_left_ms > 0 ? put->ttl_left_ms : item->ttl_ms);
+    model->by_root[key] = model->is_root;
     item->created = is_new ? revision : item->created;
     item->modified = model->revision = revision;
     put_number(out, " version", ++item->version);
@@ -379,6 +401,7 @@ static enum cs_status run_removal(struct model *model,
                 model_show(model, key, true, true, out);
             }
             model->items[key] = (struct model_item){0};
+            model->by_root[key] = model->is_root;
             model->revision = revision;
             count++;
         }
@@ -432,7 +455,7 @@ static void run_steps(struct model *model,
 {
     uint64_t revision = model->revision + 1;
     for (const struct operation *step = steps; step < steps + count; step++) {
-        put_status(out, step->number == OP_GET    ? run_get(model, step, out)
+        put_status(out, step->number == OP_GET    ? run_get(model, step, false, out)
                         : step->number == OP_LIST ? run_list(model, step, true, out)
                         : step->number == OP_PUT
                             ? run_put(model, step, revision, time_ms, out)
@@ -549,7 +572,7 @@ static enum cs_status run(struct model *model,
     case OP_DELETE:
         return run_plain(model, command, out);
     case OP_GET:
-        return run_get(model, op, out);
+        return run_get(model, op, !is_etcd, out);
     case OP_LIST:
         return run_list(model, op, is_etcd, out);
     case OP_LEASES:
@@ -577,5 +600,6 @@ void model_run(struct model *model,
                uint64_t time_ms,
                struct cs_buffer *out)
 {
+    model->is_root = command->is_root;
     put_status(out, run(model, command, is_etcd, time_ms, out));
 }

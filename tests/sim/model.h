@@ -43,6 +43,8 @@ struct model {
     bool has_mark;
     uint32_t announced; // seats, as bits
     struct model_item items[MODEL_KEYS];
+    bool is_root;                // the caller of the running command
+    bool by_root[MODEL_KEYS];    // each key's last write or deletion
     uint64_t erased[MODEL_KEYS]; // the revision at each key's last erasure
     struct model_lease leases[MODEL_LEASES + 1];
 };
@@ -74,6 +76,8 @@ void model_show(const struct model *model,
                 bool has_value,
                 bool has_lease,
                 struct cs_buffer *out);
+/* Follows model_show() if the item names its author (V10). */
+void model_show_author(const struct model *model, uint32_t key, struct cs_buffer *out);
 void model_show_real(const struct response_item *item, struct cs_buffer *out);
 
 #endif

@@ -138,7 +138,7 @@ make_service(struct world *world, struct node *node, const struct wal_recovery *
         .audits_writes = auditing_is_on(world),
         .audited_slot = auditing_restart(node, recovery),
         .etcd_url = swarm->has_etcd ? "http://sim" : NULL,
-        .security = swarm->has_tokens ? SERVICE_MIXED : SERVICE_OPEN};
+        .security = swarm->has_tokens || swarm->has_etcd ? SERVICE_MIXED : SERVICE_OPEN};
     const struct service_callbacks callbacks = {
         .context = &contexts[node->index],
         .respond = answer,
