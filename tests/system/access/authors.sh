@@ -8,7 +8,7 @@ unset CONSENS_ENDPOINTS
 cd "$work" || exit 1
 secure_cluster 1
 
-root() { "$consens" "$1" --config consens.cfg "${@:2}" 2>/dev/null; }
+root() { "$consens" "$@" --config consens.cfg 2>/dev/null; }
 as() { "$consens" "$2" --endpoints "$(url 0)" --token-file "$1" "${@:3}" 2>/dev/null; }
 users_in() { grep -o '"user":"[^"]*"' | cut -d'"' -f4 | xargs; }
 changes() { root history "$@" --users | cut -f3,4 | xargs; }
@@ -51,7 +51,8 @@ kill "${watchers[@]}"
 is 'watch --users' '5 deleted bob app/c' "$(tail -n1 lines)"
 is "a watch's command" 'bob root ann bob' "$(xargs <writers)"
 is 'an export has no users, since an import has its own' '' "$(root export app/ | users_in)"
-like 'but an import reads a list that has them' '2 ' "$(root ls app/ --json | root import - --dry-run)"
+is 'but an import reads a list that has them' 0 \
+    "$(root ls app/ --json | root import - --if-absent >/dev/null; echo $?)"
 
 kill_nine 0
 start 0 && until_true 30 all_ready
@@ -64,6 +65,6 @@ start 0 && until_true 30 all_ready
 check_reads 'after a restart from a snapshot'
 check_history 'after a restart from a snapshot'
 
-"$consens" snapshot convert backup etcd.db >/dev/null
+"$consens" snapshot convert backup etcd.db &>/dev/null
 is "a backup in etcd's format loads with its authors" 2 \
     "$("$consens" export app/ --from etcd.db | wc -l)"
