@@ -3,8 +3,8 @@
 
     CONSENS_TOKEN=ROOT_TOKEN tokens.py CA_FILE SEED REQUESTS URL...
 
-Random callers add, change and remove a few tokens, and use them, each request on a random node. Each status
-and each list must be the model's. It removes the tokens with its names.
+Random callers add, change and remove a few tokens, and use them, each request on a random node. Each status,
+each list and each key's author must be the model's. It removes the tokens with its names.
 """
 import collections
 import http.client
@@ -45,6 +45,7 @@ class Model:
 
     def __init__(self, root_secret):
         self.tokens = {"root": {**NO_RIGHTS, "admin": True, "secret": root_secret}}
+        self.authors = dict.fromkeys(KEYS, "root")
 
     def line_of(self, name):
         return [self.tokens[each] for each in (name, parent_of(name)) if each]
@@ -106,7 +107,12 @@ def step(model, chance, secrets, send):
     kind = chance.choice(["add", "add", "add", "set", "set", "remove", "read", "write", "write", "list"])
     if kind in ("read", "write"):
         key = chance.choice(KEYS)
-        status, _ = send(secret, "GET" if kind == "read" else "PUT", "/" + key, None if kind == "read" else "v")
+        status, body = (send(secret, "POST", "/-/json/get", json.dumps({"key": key})) if kind == "read"
+                        else send(secret, "PUT", "/" + key, "v"))
+        if status == 200 and kind == "write":
+            model.authors[key] = caller
+        elif status == 200:
+            assert json.loads(body)["user"] == model.authors[key], (body, model.authors)
         return kind, status, denied or (200 if model.may(caller, kind, key) else 403)
     if kind == "list":
         status, body = send(secret, "GET", "/-/tokens", None)
