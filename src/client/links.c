@@ -565,6 +565,14 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
     name->must_look_up = name->task != NULL;
 }
 
+/* Beside a client port, the failure of a transport need not be a denial. */
+static bool must_deny(const struct links *links, uint32_t index)
+{
+    return !links_is_learned(links, index) &&
+           (!link_has_transport(&links->items[index]) ||
+            index == links->names[endpoint_index_of(links, index)].first);
+}
+
 bool links_are_denied(const struct links *links, uint64_t since)
 {
     bool has_given = false;
@@ -579,10 +587,7 @@ bool links_are_denied(const struct links *links, uint64_t since)
         if (is_usable(links, i) || (!has_failed && !links_is_learned(links, i))) {
             return false;
         }
-        // Beside a client port, the transport's failure need not be a denial.
-        const bool is_spare = link_has_transport(link) &&
-                              i != links->names[endpoint_index_of(links, i)].first;
-        if (!links_is_learned(links, i) && !is_spare) {
+        if (must_deny(links, i)) {
             has_given = true;
             is_by_all = is_by_all && link->denial >= LINK_DENIED;
         }
@@ -646,6 +651,27 @@ static bool is_nameless(const struct links *links, uint32_t index)
            (links->cluster != 0 || links_has_several_given(links));
 }
 
+/* Why the link carries no call; NULL: there is no reason. */
+static const char *problem_of(const struct links *links, uint32_t index)
+{
+    const struct link *link = &links->items[index];
+    if (link->error[0] != '\0') {
+        return link->error;
+    }
+    if (links_awaited_tags(links, index) != nullptr ||
+        (link->channel != nullptr && link->state == LINK_CONNECTING)) {
+        return link->last_refusal != nullptr ? link->last_refusal
+                                             : "it has not responded";
+    }
+    return is_nameless(links, index) ? "it has not named its cluster, and may be starting"
+                                     : nullptr;
+}
+
+static const char *label_of(const struct link *link)
+{
+    return link_has_transport(link) ? link->endpoint : link->address;
+}
+
 void links_add_errors(const struct links *links, struct error *message)
 {
     const char *separator = ": ";
@@ -674,22 +700,9 @@ void links_add_errors(const struct links *links, struct error *message)
                       "set client-advertise on the node)",
                       separator, link->address, link->endpoint, link->error);
             separator = "; ";
-        } else if (link->error[0] != '\0') {
-            error_add(message, "%s%s: %s", separator,
-                      link_has_transport(link) ? link->endpoint : link->address,
-                      link->error);
-            separator = "; ";
-        } else if (link->channel != nullptr && link->state == LINK_CONNECTING) {
-            error_add(message, "%s%s: it has not responded", separator, link->endpoint);
-            separator = "; ";
-        } else if (links_awaited_tags(links, i) != NULL) {
-            error_add(message, "%s%s: %s", separator, link->address,
-                      link->last_refusal != NULL ? link->last_refusal
-                                                 : "it has not responded");
-            separator = "; ";
-        } else if (is_nameless(links, i)) {
-            error_add(message, "%s%s: it has not named its cluster, and may be starting",
-                      separator, link->address);
+        } else if (problem_of(links, i) != nullptr) {
+            error_add(message, "%s%s: %s", separator, label_of(link),
+                      problem_of(links, i));
             separator = "; ";
         }
     }

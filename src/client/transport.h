@@ -29,7 +29,7 @@ struct transport_event { // its views are valid until the next take()
 };
 
 struct transport {
-    /* Begins to connect; TRANSPORT_READY or a fatal event follows. NULL: out of files or threads. */
+    /* Begins to connect; TRANSPORT_READY or a fatal event follows. NULL: it lacks resources. */
     void *(*open)(const struct link *link);
     /* Cancels all requests. */
     void (*close)(void *channel);

@@ -7,7 +7,7 @@
  * with a longer timeout.
  *
  * A client URL of etcd's API performs the read itself, and sends the file in one response. So
- * does a URL whose client port is out of reach: a load balancer would mix the parts of several nodes.
+ * does a URL whose client port is out of reach: a load balancer would mix several nodes' parts.
  */
 #include "cli/admin/snapshot_save.h"
 

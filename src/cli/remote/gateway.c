@@ -1,4 +1,4 @@
-/* gateway.c - prepares the requests that carry a credential to a URL, and explains their failures. */
+/* gateway.c - prepares requests that carry a credential to a URL, and explains failures. */
 #define _GNU_SOURCE // explicit_bzero()
 
 #include "cli/remote/gateway.h"

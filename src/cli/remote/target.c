@@ -288,7 +288,7 @@ static bool are_all_https(const struct endpoints *endpoints)
     return are_all;
 }
 
-/* The secret or TLS encrypts the password. Only http:// or tcp:// without a CA waives that (U12). */
+/* CURVE or TLS encrypts the password. Only http:// or tcp:// without a CA waives that (U12). */
 static bool use_account(const struct sources *sources,
                         const struct settings *settings,
                         struct target *target,

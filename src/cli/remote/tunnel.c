@@ -1,5 +1,5 @@
 /*
- * tunnel.c - the transport of tunnel.h. A carrier is a thread that makes one HTTP request at a time.
+ * tunnel.c - the transport of tunnel.h. A carrier is a thread with one HTTP request at a time.
  * It hands each event to the client's I/O thread and waits until that has dealt with it, so a slow
  * reader holds back the node.
  */
@@ -20,7 +20,7 @@
 
 enum {
     CARRIERS_MAX = 64,
-    OPENING_MS = 250,  // the timeout of the first request; the next attempt may reach a better node
+    OPENING_MS = 250,  // the timeout of the first request, so that a hung node is left
     MARGIN_MS = 2000,  // beyond a request's timeout
     SILENCE_MS = 5000, // of a stream; a node that is ready sends a heartbeat each second
     LENGTH_BYTES = 4,  // of a frame (front/rest/call.c)
@@ -77,6 +77,11 @@ static void unlock(struct tunnel *tunnel)
 
 /* ---- a carrier's thread ---- */
 
+static void await_change(struct carrier *carrier)
+{
+    CHECK(pthread_cond_wait(&carrier->changed, &carrier->tunnel->lock) == 0);
+}
+
 static void hand_over(struct carrier *carrier, struct transport_event event)
 {
     struct tunnel *tunnel = carrier->tunnel;
@@ -86,7 +91,7 @@ static void hand_over(struct carrier *carrier, struct transport_event event)
     carrier->has_event = !carrier->is_cancelled;
     CHECK(eventfd_write(tunnel->signal, 1) == 0);
     while (carrier->has_event && !tunnel->is_closing) {
-        CHECK(pthread_cond_wait(&carrier->changed, &tunnel->lock) == 0);
+        await_change(carrier);
     }
     unlock(tunnel);
 }
@@ -239,7 +244,7 @@ static void *run(void *context)
     lock(tunnel);
     while (!tunnel->is_closing) {
         if (!carrier->is_busy) {
-            CHECK(pthread_cond_wait(&carrier->changed, &tunnel->lock) == 0);
+            await_change(carrier);
             continue;
         }
         unlock(tunnel);

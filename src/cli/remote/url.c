@@ -400,9 +400,8 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
         strstr(path, TOKEN_PREFIX) != nullptr) {
         (void)snprintf(authority + bytes, sizeof endpoint->name - strlen(scheme) - bytes,
                        "/...");
-        return error_set(
-            out_reason,
-            "it has a path or a query; keep only the path under which a proxy serves the node");
+        return error_set(out_reason, "it has a path or a query; keep only the path "
+                                     "under which a proxy serves the node");
     }
     memcpy(text, authority, bytes);
     const uint32_t default_port = url_is_https(endpoint) ? 443 : 80; // as for curl

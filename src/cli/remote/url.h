@@ -1,7 +1,7 @@
 /*
  * url.h - lets an endpoint be a node's http:// or https:// URL.
  *
- * Commands prefer the client port, which is faster and lets them find the other members. GET /-/live
+ * Commands prefer the client port, which is faster and leads to the other members. GET /-/live
  * returns the node's listen addresses. The client does that in the background, as it resolves a
  * host name (client/endpoints.h), and again after a connection has failed.
  *

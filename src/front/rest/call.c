@@ -4,8 +4,8 @@
  *
  *   length (4 bytes, little-endian), response       a length of 0 is a heartbeat
  *
- * A watch or a long poll gets a stream. Its heartbeats keep a proxy from ending it, and each follows
- * a `ready` of this node: behind a load balancer, the client's own probes may reach another one.
+ * A watch or a long poll gets a stream. Its heartbeats keep a proxy from ending it, and each
+ * follows a `ready` of this node: behind a load balancer, the client's probes may reach another.
  *
  * Thread: call_serve() runs on a worker, the functions of a stream on the server's stream thread.
  */

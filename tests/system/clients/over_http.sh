@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Commands work through a load balancer that sends each request to another node, while the ZeroMQ port that the
 # nodes advertise drops packets. The balancer's faults leave their outcomes honest.
+# shellcheck disable=SC2016 # the jobs expand their own variables
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
@@ -74,7 +75,8 @@ done
 echo '413 big' >fault
 like 'the size limit of a proxy is named' 'too_large: a proxy .*client_max_body_size' "$(run put big 1)"
 
-until_true 10 eval '[ "$(now_ms)" -gt $((waiting_ms + 3000)) ]'
+has_outlasted_timeout() { [ "$(now_ms)" -gt $((waiting_ms + 3000)) ]; }
+until_true 10 has_outlasted_timeout
 run put seen/late 1 >/dev/null
 until_true 10 grep -q seen/late watch.out
 is 'the watch reports a change' 0 $?
