@@ -33,6 +33,8 @@ is 'each response code exists' '' \
 
 bootstrap_cluster && until_true 30 all_ready
 as_root "$(url 0)/k" -XPUT -d v >out
+token=$("$consens" token add pay --write pay/ --quota 1M --config consens.cfg)
+code --oauth2-bearer "$token" "$(url 0)/pay/k" -XPUT -d v >out
 as_root "$(url 0)/-/snapshot" >out
 as_root "$(url 0)/-/nothing" >out
 as_root "$(url 1)/-/nothing" >out
