@@ -1,6 +1,6 @@
 /*
- * tokens.h - admins and parents that add, narrow and remove tokens, clients that use them, and what must hold of
- * their responses (I23, I24).
+ * tokens.h - admins and parents that add, narrow and remove tokens, clients that use them, and what
+ * must hold of their responses (I23, I24).
  *
  * These clients change no key, so the history of the others does not depend on them.
  *

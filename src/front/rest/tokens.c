@@ -1,7 +1,7 @@
 /*
- * tokens.c - PUT, POST, PATCH and DELETE /-/tokens/NAME, and POST /-/tokens/NAME/confirm. The worker
- * generates the secret and sends only its digests to the engine, so the reply is the only copy of a
- * token, unless the caller brings its own.
+ * tokens.c - PUT, POST, PATCH and DELETE /-/tokens/NAME, and POST /-/tokens/NAME/confirm. The
+ * worker generates the secret and sends only its digests to the engine, so the reply is the only
+ * copy of a token, unless the caller brings its own.
  */
 #include "base/json.h"
 #include "base/text.h"
