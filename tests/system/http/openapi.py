@@ -180,6 +180,7 @@ def check_pages():
 
 def check_tokens():
     check(201, "PUT", "/-/tokens/{name}", "", {"read": ["a/"], "https_only": True}, name="openapi")
+    check(200, "PATCH", "/-/tokens/{name}", "", {"ttl_ms": 3600000, "delegate": True, "quota_bytes": 4096}, name="openapi")
     check(412, "POST", "/-/tokens/{name}", "", {}, name="openapi")
     check(200, "POST", "/-/tokens/{name}/confirm", name="openapi")
     check(200, "GET", "/-/tokens")
