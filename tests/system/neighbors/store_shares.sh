@@ -19,15 +19,19 @@ fill() { # user, prefix: writes ever smaller values until none fits, and prints 
 overwrite_once() { # user, key: writes with new idempotency keys until one is refused, and prints that status
     /usr/bin/python3 - "${ports[0]}" "$(<"$1.token")" "$2" <<'PYTHON'
 import http.client, ssl, sys
+from concurrent.futures import ThreadPoolExecutor
 port, token, key = sys.argv[1:]
-node = http.client.HTTPSConnection("127.0.0.1", int(port), timeout=10, context=ssl.create_default_context(cafile="ca.pem"))
-for number in range(2000):
-    node.request("PUT", f"/{key}", "0", {"Authorization": f"Bearer {token}", "Idempotency-Key": f"{number:0128}"})
-    response = node.getresponse()
-    response.read()
-    if response.status != 200:
-        break
-print(response.status)
+context = ssl.create_default_context(cafile="ca.pem")
+def write(first):
+    node = http.client.HTTPSConnection("127.0.0.1", int(port), timeout=10, context=context)
+    for number in range(first, first + 500):
+        node.request("PUT", f"/{key}", "0", {"Authorization": f"Bearer {token}", "Idempotency-Key": f"{number:0128}"})
+        response = node.getresponse()
+        response.read()
+        if response.status != 200:
+            break
+    return response.status
+print(*set(ThreadPoolExecutor(16).map(write, range(0, 8000, 500))))
 PYTHON
 }
 share_of() { as_root "$(url 0)/-/status" | jq ".shares[] | select(.user == \"$1\") | .bytes"; }
