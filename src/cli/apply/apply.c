@@ -74,13 +74,14 @@ static const char *find_misuse(const struct remote *given)
                "apply app/ ./conf, or consens apply prod/ --from staging/";
     }
     if (source == NULL && looks_swapped(arguments[0], arguments[1])) {
-        return "the arguments seem to be swapped. The prefix comes first, and a directory "
-               "that begins with ./ is never mistaken for it: consens apply app/ ./conf";
+        return "the arguments seem to be swapped. The prefix comes first, and a "
+               "directory that begins with ./ is never mistaken for it: consens apply "
+               "app/ ./conf";
     }
     const char *last_two = arguments[0] + minus(strlen(arguments[0]), 2);
     if (strcmp(last_two, "//") == 0 && !given->flags[OPTION_ALL]) {
-        return "the prefix ends in \"//\", as if a variable were unset. If that is meant, "
-               "add --all";
+        return "the prefix ends in \"//\", as if a variable were unset. If that is "
+               "meant, add --all";
     }
     if (given->apply.reports_drift && given->rollback.is_confirmed) {
         return "--exit-code only compares, so it excludes --yes";
@@ -228,12 +229,13 @@ static const char *find_risk(const struct apply_plan *plan)
 {
     const struct undo_page *whole = &plan->pages.whole;
     if (is_source_empty(plan)) {
-        return "the source is empty. Check the arguments and the working directory. If it "
-               "is meant, add --force";
+        return "the source is empty. Check the arguments and the working directory. If "
+               "it is meant, add --force";
     }
     if (plan->counts[UNDO_DELETE] > plan->permanent_count / 2) {
         return "this deletes most keys of the prefix, as a wrong source would. "
-               "Check the arguments and the working directory. If it is meant, add --force";
+               "Check the arguments and the working directory. If it is meant, add "
+               "--force";
     }
     if (plan->invalid_count > 0) {
         return "this deletes keys that cannot be files, so no directory could have kept "
@@ -241,8 +243,8 @@ static const char *find_risk(const struct apply_plan *plan)
     }
     if (whole->replaced_bytes > whole->room_bytes) {
         return "the history cannot hold the values that this replaces or deletes "
-               "(server/limits/history), so only a backup could bring them back. If it is "
-               "meant, add --force";
+               "(server/limits/history), so only a backup could bring them back. If it "
+               "is meant, add --force";
     }
     return NULL;
 }

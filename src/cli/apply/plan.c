@@ -33,8 +33,7 @@ int apply_plan_check_unchanged(const struct key_list *old, const struct key_list
 struct planning {
     struct apply_plan *plan;
     struct key_list owners; // of the listed keys
-    size_t
-        missing_count; // wanted keys that are not listed, and that no page has created yet
+    size_t missing_count;   // wanted, not listed, and not yet seen in a page
 };
 
 static struct cs_view name_of(const struct apply_plan *plan, struct cs_view key)

@@ -150,8 +150,9 @@ void rollback_report_totals(const struct rollback_report *report,
     }
     if (report->unshown_count > 0) {
         (void)fflush(stdout);
-        log_message(
-            "consens %s: the lines of %s are not shown. Use a longer prefix, or --json --values",
-            report->remote->command, plural_of(report->unshown_count, "more value").text);
+        log_message("consens %s: the lines of %s are not shown. "
+                    "Use a longer prefix, or --json --values",
+                    report->remote->command,
+                    plural_of(report->unshown_count, "more value").text);
     }
 }
