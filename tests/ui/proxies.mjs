@@ -118,5 +118,6 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
     rig.defer(stop);
     await until(async () => (await isListening(port)) && isReady(log)).catch(() => assert.fail(`${kind}: ${output}`));
     const scheme = recipe.includes('listen 80;') ? 'http' : 'https';
-    return { url: `${scheme}://${name}:${port}`, port, certificate: path.join(directory, 'kv.pem'), log, expire: login.expire };
+    const certificate = path.join(directory, 'kv.pem');
+    return { url: `${scheme}://${name}:${port}`, port, certificate, log, expire: login.expire };
 }

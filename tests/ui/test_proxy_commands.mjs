@@ -12,7 +12,8 @@ let prefixCount = 0;
 
 /** Runs commands with only these variables. SSL_CERT_FILE makes the proxy's certificate a public one. */
 function commands(cluster, proxy, variables) {
-    const env = { PATH: process.env.PATH, HOME: cluster.directory, CONSENS_SYSCONFDIR: path.join(cluster.directory, 'none'),
+    const env = { PATH: process.env.PATH, HOME: cluster.directory,
+        CONSENS_SYSCONFDIR: path.join(cluster.directory, 'none'),
         SSL_CERT_FILE: proxy.certificate, CONSENS_ENDPOINTS: proxy.url, ...variables };
     const options = { cwd: cluster.directory, env, timeout: DEADLINE_MS };
     const run = (...words) => new Promise((resolve) => {
