@@ -125,8 +125,8 @@ like 'one that is far ahead is reported' "ahead of this machine's clock.* 3$" "$
 like "another program's key is left alone" 'no Unix time.* 3 text$' "$(try e --every 1h) $("$consens" get t/e.last)"
 hold long-1 --every 1s
 started long-1
-began=$EPOCHSECONDS
-until_true 5 eval '((EPOCHSECONDS > began))'
+is_after() { ((EPOCHSECONDS > $1)); }
+until_true 5 is_after "$EPOCHSECONDS"
 hold long-2 --every 1s
 stop long-1
 started long-2
