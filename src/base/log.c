@@ -269,7 +269,7 @@ static void end_line(void)
     line[line_bytes++] = '\n';
 }
 
-/* Drops the line if the queue would exceed `bytes_max`. It allocates nothing, so it can log a lack of memory. */
+/* Drops the line if the queue would exceed `bytes_max`. It works without free memory. */
 static void queue_line(size_t bytes_max)
 {
     masking_hide_tokens(line, line_bytes);

@@ -32,7 +32,7 @@ enum {
     LOG_FLUSH_MS = 1000,
 };
 
-enum log_share { // the audit log's queues take turns, so writes delay administration little
+enum log_share { // the queues take turns, so writes barely delay administration
     LOG_SHARE_ADMINISTRATION,
     LOG_SHARE_WRITES,
     LOG_SHARE_EVENTS, // ordinary lines of the level info

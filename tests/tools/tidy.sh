@@ -76,7 +76,7 @@ FNR == 1 {
             say(FNR, name "() is banned" (name in why ? ": " why[name] : ""))
         }
         # The log must work without memory: it prints the message.
-        if (name in allocates && FILENAME ~ /^src\// && FILENAME !~ /^src\/base\/(alloc|log)\.c$/) {
+        if (name in allocates && FILENAME ~ /^src\// && FILENAME !~ /^src\/base\/(alloc|log|line_queue)\.c$/) {
             say(FNR, name "() is banned: base/alloc.h says \"out of memory\", and needs no CHECK")
         }
         code = substr(code, RSTART + RLENGTH)

@@ -97,7 +97,8 @@ static void leases_and_ranges_are_logged_but_no_reads(void **state)
                   CS_OK, "");
     assert_string_equal(
         logged(),
-        "event=audit user=web address=::1 operation=lease_grant lease=7 result=created ttl_ms=5000\n"
+        "event=audit user=web address=::1 operation=lease_grant lease=7 "
+        "result=created ttl_ms=5000\n"
         "event=audit user=web address=::1 operation=txn put=\"web/a\" lease=7 "
         "clear=\"web/b\" end=\"web/c\" count=0 result=ok branch=then revision=2\n");
 }
@@ -285,7 +286,8 @@ static void every_node_logs_a_write_with_its_whole_effect(void **state)
         "add=\"q/00000000000000000003\" incr=\"n\" result=ok branch=then revision=3\n"
         "event=key_removed key=\"web/lock\" reason=expired revision=4\n"
         "event=key_removed key=\"a\" reason=owner_deleted revision=4\n"
-        "event=audit user=web address=- operation=add key=\"web/\" result=created revision=5 "
+        "event=audit user=web address=- operation=add key=\"web/\" "
+        "result=created revision=5 "
         "created=\"web/00000000000000000005\"\n");
     assert_int_equal(count_logged("::1 operation=put key=\"web/lock\" result=created "),
                      1);
@@ -331,10 +333,11 @@ static void a_write_that_has_timed_out_is_logged_again_when_it_is_applied(void *
     secure_await(secure_send(secure.follower, put), CS_UNKNOWN, "");
     secure_cut_follower(false);
     nodes_run(secure.nodes, 1000);
-    assert_string_equal(
-        logged_by_follower(),
-        "event=audit user=web address=::1 operation=put key=\"web/a\" result=outcome_unknown\n"
-        "event=audit user=web address=- operation=put key=\"web/a\" result=created revision=2\n");
+    assert_string_equal(logged_by_follower(),
+                        "event=audit user=web address=::1 operation=put key=\"web/a\" "
+                        "result=outcome_unknown\n"
+                        "event=audit user=web address=- operation=put key=\"web/a\" "
+                        "result=created revision=2\n");
 }
 
 static void only_the_node_that_receives_a_retry_logs_it(void **state)
@@ -345,10 +348,11 @@ static void only_the_node_that_receives_a_retry_logs_it(void **state)
     secure_set_mode(SERVICE_SECURE, true);
     secure_expect(put, CS_CREATED, "");
     secure_expect(put, CS_CREATED, "");
-    assert_string_equal(
-        logged(),
-        "event=audit user=web address=::1 operation=put key=\"web/a\" result=created revision=2\n"
-        "event=audit user=web address=::1 operation=put key=\"web/a\" result=created replay=1\n");
+    assert_string_equal(logged(),
+                        "event=audit user=web address=::1 operation=put key=\"web/a\" "
+                        "result=created revision=2\n"
+                        "event=audit user=web address=::1 operation=put key=\"web/a\" "
+                        "result=created replay=1\n");
     assert_null(strstr(logged_by_follower(), "replay"));
 }
 

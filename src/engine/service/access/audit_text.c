@@ -297,7 +297,7 @@ static void add_scalar(struct entry *entry, struct cs_view name, struct reader *
     }
 }
 
-/* Prints the description that `token ls` has, so that no right can be missing, and no digest present. */
+/* Prints the description of `token ls`, which has every right and no digest. */
 static void add_user(struct entry *entry, const struct user *user)
 {
     struct cs_buffer text = {0};

@@ -1,6 +1,6 @@
 /*
  * audit_wait.h - holds back the response to an audited request that bypasses the log, such as a
- * change of members or a backup, until its line is written. No restart could repeat that line (U30).
+ * change of members or a backup, until its line is written. No restart could repeat it (U30).
  *
  * Thread: engine only.
  */
