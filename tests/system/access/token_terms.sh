@@ -20,6 +20,7 @@ as() { "$consens" "${@:2}" --endpoints "$(url 0)" --token-file "$1"; }
 web() { curl -sS -w ' %{http_code}' -H @- "${@:2}" <<<"Authorization: Bearer $(cat "$1")"; }
 
 secure_cluster 3
+# shellcheck disable=SC2094 # the first is the name of the token
 root token add pay --write pay/ --delegate --ttl 90d --quota 1G >pay
 as pay token add pay/ci --write pay/app/ >ci
 gives 0 created as ci put pay/app/k v
