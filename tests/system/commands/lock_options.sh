@@ -51,11 +51,11 @@ is 'no key remains' '' "$(keys v)"
 # ---- holders that are taken away or fail. Their successors take seconds, and are checked last.
 touch del-1.stubborn name-1.stubborn
 for id in del-{1,2,3} name-{1,2,3}; do hold "$id" --holders 3; done
-for id in hang-{1,2,3}; do hold "$id" --holders 3 --ttl 3s; done
+for id in hang-{1,2,3}; do hold "$id" --holders 3 --ttl 4s; done
 started del-{1,2,3} name-{1,2,3} hang-{1,2,3}
 is 'three holders run at once' 0 $?
 hold del-4 --holders 3
-for id in hang-{4,5}; do hold "$id" --holders 3 --ttl 3s; done
+for id in hang-{4,5}; do hold "$id" --holders 3 --ttl 4s; done
 "$consens" lock t/name -- sh -c 'flock -n name.place1 flock -n name.place2 flock -n name.place3 true' &
 plain=$!
 helpers+=("$plain")
