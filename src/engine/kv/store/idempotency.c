@@ -25,6 +25,7 @@ enum {
     MANY_ENTRIES = 2 * LIMIT_BATCH_COMMANDS, // expire in one slot, in about 5 ms
     SMALL_HOLDER_PART = 64,                  // of the capacity
     OVERDRAFT_PART = 8,                      // likewise
+    OVERDRAFT_BYTES = 2 * LIMIT_RESULTS_BYTES,
 
     EXPIRE_STEP_MS = 100, // between the empty slots of an idle leader that expire them
 };
@@ -382,7 +383,7 @@ static bool has_room(const struct idempotency *table, const struct command *comm
         return true;
     }
     return fair_table_held_by(&table->holders, holder) < capacity / SMALL_HOLDER_PART &&
-           table->bytes < capacity + capacity / OVERDRAFT_PART + 2 * LIMIT_RESULTS_BYTES;
+           table->bytes < capacity + capacity / OVERDRAFT_PART + OVERDRAFT_BYTES;
 }
 
 /* ---- requests ------------------------------------------------------------------------ */
