@@ -218,13 +218,16 @@ static void every_form_of_a_command_is_wrapped_with_its_user(void **state)
 
 #define DELETE "\x95\x02\xc4\x01k\xc4\x00\x00\x00"
 
-static void a_command_has_one_user_that_is_not_zero(void **state)
+static void a_command_has_one_user_and_zero_is_root(void **state)
 {
     (void)state;
     struct command command;
     assert_true(unpack(BYTES("\x92" DELETE "\x07"), &command));
     assert_int_equal(command.user, 7);
-    assert_false(unpack(BYTES("\x92" DELETE "\x00"), &command));
+    assert_false(command.is_root);
+    assert_true(unpack(BYTES("\x92" DELETE "\x00"), &command));
+    assert_true(command.is_root);
+    assert_false(unpack(BYTES("\x93" DELETE "\x07\x00"), &command));
     assert_false(unpack(BYTES("\x92" DELETE), &command));
     assert_false(unpack(BYTES("\x92\x92" DELETE "\x07\x07"), &command));
 }
@@ -247,7 +250,7 @@ int main(void)
         cmocka_unit_test(a_name_is_safe_in_a_path_and_a_log_and_is_not_root),
         cmocka_unit_test(the_client_protocol_explains_a_bad_token_request),
         cmocka_unit_test(every_form_of_a_command_is_wrapped_with_its_user),
-        cmocka_unit_test(a_command_has_one_user_that_is_not_zero),
+        cmocka_unit_test(a_command_has_one_user_and_zero_is_root),
         cmocka_unit_test(json_may_bring_the_text_of_its_token),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
  * The command generates a new token's secret itself, or reads it from a file, and sends only
  * its digests.
  */
+#include "base/clock.h"
 #include "base/escape.h"
 #include "base/fs/files.h"
 #include "base/log.h"
@@ -25,7 +26,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -79,7 +79,7 @@ static bool put_rights(const json_t *user, struct cs_buffer *rights)
     if (json_is_true(json_object_get(user, "suspended"))) {
         put_right(rights, "suspended");
     }
-    if (read_time(user, "expires", &expires_s) && expires_s < (uint64_t)time(NULL)) {
+    if (read_time(user, "expires", &expires_s) && expires_s < clock_wall_us() / 1000000) {
         put_right(rights, "expired");
     }
     bool is_valid = put_grants(user, "read", rights) &&
@@ -99,7 +99,7 @@ static bool put_rights(const json_t *user, struct cs_buffer *rights)
 /* Here and below: appends a cell, which is rounded for a terminal and exact for a pipe. */
 static void put_time(const json_t *user, const char *word, struct table *table)
 {
-    const uint64_t now_s = (uint64_t)time(NULL);
+    const uint64_t now_s = clock_wall_us() / 1000000;
     uint64_t time_s = 0;
     if (!read_time(user, word, &time_s)) {
         text_append(&table->rows, "-\t");

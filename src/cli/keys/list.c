@@ -96,8 +96,8 @@ static void put_mark(struct list_output *listing, const char *mark)
 }
 
 /*
- * For -l: key, TTL, revision, user and value, separated by tabs. The TTL is as --ttl takes it, or else
- * says what the key ends with. The value is last, because it alone may be empty.
+ * For -l: key, TTL, revision, user and value, separated by tabs. The TTL is as --ttl takes it, or
+ * else says what the key ends with. The value is last, because it alone may be empty.
  */
 static void put_long(struct list_output *listing, const struct response_item *item)
 {

@@ -236,7 +236,7 @@ bool replica_awaits_level(const struct replica *replica);
 bool replica_supports(const struct replica *replica, const struct command *command);
 /* True if the state is so near its limit that it refuses writes, although small ones may fit. */
 bool replica_lacks_room(const struct replica *replica);
-/* For the command as it will be logged: CS_OK, CS_DISK_FULL, CS_MEMORY_FULL or CS_QUOTA_EXCEEDED. */
+/* For the command as it is logged: CS_OK, CS_DISK_FULL, CS_MEMORY_FULL or CS_QUOTA_EXCEEDED. */
 enum cs_status replica_check_space(struct replica *replica,
                                    const struct command *command);
 /*

@@ -95,7 +95,7 @@ static size_t put_lease(const struct backup_totals *backup_totals,
     return etcd_pack_lease(&stored, out);
 }
 
-/* A key's TTL, deadline, author and owner, for the bucket `consens`: etcd's rows cannot hold them. */
+/* A key's TTL, deadline, author and owner, which etcd's rows cannot hold. */
 static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
 {
     struct kv_item item = {0};

@@ -56,8 +56,8 @@ void deletions_save(const struct deletions *deletions,
                     struct author_numbers *numbers,
                     struct cs_buffer *out);
 /*
- * Records must arrive in order of revision. `authors` has those of the snapshot so far, in the order
- * of their numbers. False: the record is damaged.
+ * Records must arrive in order of revision. `authors` has those of the snapshot so far.
+ * False: the record is damaged.
  */
 bool deletions_load(struct deletions *deletions,
                     struct cs_view fields,

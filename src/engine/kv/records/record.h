@@ -33,8 +33,8 @@
  *   SUSPENDED  2^16 + 8; the rest as in USER: a user that awaits its confirmation (U16)
  *   AUTHOR  2^16 + 9; its number, counted from 1; 1 for a child token; name
  *
- * An ITEM, EXPIRING or LEASED with an author has 2^31 added to the bytes of its key, and the author's
- * number (4) before the key. An AUTHOR precedes the first record that names it.
+ * An ITEM, EXPIRING or LEASED with an author has 2^31 added to the bytes of its key, and the
+ * author's number (4) before the key. An AUTHOR precedes the first record that names it.
  *
  * AUTH, the roles and the accounts follow the users, in this order.
  * TOTALS comes first. LEVEL, USERS, the users and the sessions (by last use) follow in this order,

@@ -83,7 +83,7 @@ static inline bool caller_has_login(const struct caller *caller)
 const struct user *callers_find_account(struct callers *callers,
                                         const struct caller *caller,
                                         struct identity *out_identity);
-/* USER_SUSPENDED (U16) or USER_EXPIRED (U18) for such a token on a node with a secret; else NULL. */
+/* USER_SUSPENDED (U16) or USER_EXPIRED (U18) for such a token on a secure node; else NULL. */
 const char *callers_find_lapse(const struct callers *callers,
                                const struct caller *caller);
 /*
@@ -115,7 +115,7 @@ uint64_t callers_wall_ms(const struct callers *callers);
 /* Collects the user of a token, if its last use is due to be logged again. Takes NULL too. */
 void callers_note_use(struct callers *callers, const struct user *user);
 
-/* Also true for an expired token, and for a caller without a credential, once accounts are in force. */
+/* Also true for an expired token, and for an anonymous caller once accounts are in force. */
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity);
 /* True if a caller that has passed as an admin is revoked, or has lost that role. */
 bool callers_has_lost_admin(const struct callers *callers,

@@ -29,7 +29,7 @@ static bool is_near_quota(const struct listed *row)
            row->team.bytes > row->quota_bytes - row->quota_bytes / NEAR_QUOTA_PART;
 }
 
-/* Drops the smallest team. One that is near its quota stays, unless it displaces the larger half. */
+/* Drops the smallest team. One near its quota stays, unless it displaces the larger half. */
 static void drop_one(struct ranking *ranking)
 {
     uint32_t at = LISTED_MAX;
