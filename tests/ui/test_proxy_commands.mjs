@@ -43,6 +43,7 @@ async function useEverything(rig, cluster, { must, start }) {
     assert.equal(await must('get', 'large'), value);
     assert.equal(await must('env', prefix, '--', 'sh', '-c', 'echo $a$b$CONSENS_PROXY_LOGIN'), '12\n');
     assert.match(await must('status'), /leader/);
+    await must('ready');
     await must('snapshot', 'save', `backup-${prefixCount}`);
 }
 

@@ -135,6 +135,26 @@ static void a_renewal_keeps_the_author_and_an_expiry_has_none(void **state)
     assert_null(history_read(&kv->history, kv->history.end - 1).item.author);
 }
 
+static void a_lease_keeps_its_share_in_a_snapshot(void **state)
+{
+    (void)state;
+    const struct command grant = {
+        .op = {.number = OP_LEASE_GRANT, .lease = 7, .amount = 10}};
+    const struct cs_view team = view_of_text("pay");
+    struct cs_buffer records = {0};
+    struct kv *loaded = NULL;
+    assert_int_equal(apply("pay/ci", grant), CS_CREATED);
+    assert_true(kv_team_bytes(kv, team) > LEASE_BYTES);
+    kv_save_begin(kv, &records);
+    assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE);
+    assert_null(load(view_of_buffer(&records), &loaded));
+    assert_int_equal(kv_team_bytes(loaded, team), kv_team_bytes(kv, team));
+    kv_expire(loaded, time_ms + 10);
+    assert_int_equal(kv_team_bytes(loaded, team), 0);
+    kv_destroy(&loaded);
+    buffer_fini(&records);
+}
+
 static void nothing_has_an_author_below_the_level(void **state)
 {
     (void)state;
@@ -290,6 +310,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_name_outlives_its_token, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_renewal_keeps_the_author_and_an_expiry_has_none,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lease_keeps_its_share_in_a_snapshot, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(nothing_has_an_author_below_the_level, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_changed_name_fails_the_save_and_the_load,

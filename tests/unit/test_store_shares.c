@@ -286,6 +286,42 @@ static void a_quota_refuses_only_growth_on_every_node(void **)
     assert_int_equal(put_new("pay", 800), CS_CREATED);
 }
 
+static void a_quota_counts_leases(void **)
+{
+    add_pay();
+    uint32_t count = 0;
+    while (grant("pay") != CS_QUOTA_EXCEEDED) {
+        assert_in_range(++count, 1, 10000 / LEASE_BYTES);
+    }
+    assert_true(bytes_of("pay") > 10000 - LEASE_BYTES);
+    nodes_run(secure.nodes, 2000);
+    assert_int_equal(bytes_of("pay"), 0); // they have expired
+}
+
+/* Deletes pay/a, as often as `deletions` has it, and creates a key with 500 bytes. */
+static uint64_t send_move(const char *deletions, uint32_t number)
+{
+    char json[1024];
+    (void)snprintf(json, sizeof json, "{'then':[%s,['put','pay/b%u','%0500d']]}",
+                   deletions, number, 0);
+    return secure_send(secure.leader, secure_txn("pay", json));
+}
+
+static void a_transaction_may_use_what_it_frees_only_once(void **)
+{
+    add_pay();
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/a", 600)), CS_CREATED);
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/s", 300)), CS_CREATED);
+    assert_int_equal(fill("pay"), CS_QUOTA_EXCEEDED);
+    assert_int_equal(await(send_move("['delete','pay/s'],['delete','pay/s']", 0)),
+                     CS_QUOTA_EXCEEDED);
+    const uint64_t first = send_move("['delete','pay/a']", 1);
+    const uint64_t second = send_move("['delete','pay/a']", 2);
+    assert_int_equal(await(second), CS_QUOTA_EXCEEDED);
+    assert_int_equal(await(first), CS_OK);
+    assert_true(bytes_of("pay") <= 10000);
+}
+
 static void a_lower_quota_deletes_nothing(void **)
 {
     add_pay();
@@ -448,6 +484,8 @@ int main(void)
         SECURE_TEST(leases_cannot_take_the_reserve),
         ACCOUNTS_TEST(accounts_share_the_store_like_tokens),
         SECURE_TEST(a_quota_refuses_only_growth_on_every_node),
+        SECURE_TEST(a_quota_counts_leases),
+        SECURE_TEST(a_transaction_may_use_what_it_frees_only_once),
         SECURE_TEST(a_lower_quota_deletes_nothing),
         SECURE_TEST(a_new_ttl_is_growth_and_a_renewal_is_not),
         SECURE_TEST(pipelined_writes_do_not_pass_a_quota),

@@ -2,11 +2,12 @@
  * ready.c - `consens ready`: a health check for images without curl.
  *
  * Each endpoint is asked on a thread of its own, so that a hung node or name server delays neither
- * the others nor the exit. No token is sent, so certificates are not verified.
+ * the others nor the exit. No token is sent, so certificates are verified only for a proxy's login.
  */
 #include "base/clock.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/gateway.h"
 #include "cli/remote/sources.h"
 #include "cli/remote/url.h"
 #include "config/members.h"
@@ -56,6 +57,10 @@ static void describe(const struct fetch_response *response,
         out_reason[0] = '\0';
     } else if (response->status == 503 && detail != NULL && detail[0] != '\0') {
         (void)snprintf(out_reason, HOST_ERROR_BYTES, "%s", detail);
+    } else if (gateway_is_barred(response)) {
+        struct error reason = {};
+        gateway_explain(response, &reason);
+        (void)snprintf(out_reason, HOST_ERROR_BYTES, "%.300s", reason.text);
     } else if (response->status == 0) {
         (void)snprintf(out_reason, HOST_ERROR_BYTES, "it is not an HTTP port");
     } else {
@@ -87,6 +92,7 @@ static void ask_etcd_port(struct fetch_request *request,
 // The server may have got its secret from a flag, so the other scheme is tried, too.
 static void ask(const struct endpoint *endpoint,
                 const struct address *address,
+                const struct gateway *login,
                 char out_reason[HOST_ERROR_BYTES])
 {
     bool is_https = url_is_https(endpoint);
@@ -96,11 +102,14 @@ static void ask(const struct endpoint *endpoint,
                                     .patience_ms = FETCH_PATIENCE_MS,
                                     .is_https = is_https,
                                     .certificate = own_certificate,
-                                    .key = own_key};
+                                    .key = own_key,
+                                    .trusted = login->request.trusted,
+                                    .fields = login->request.fields};
     struct fetch_response response;
     struct error reason = {0};
     enum fetch_outcome outcome = fetch_get(&request, &response, &reason);
-    if (is_https ? response.lacks_tls : response.status == 400) {
+    if (is_https ? response.lacks_tls && request.trusted == NULL
+                 : response.status == 400) {
         json_decref(response.body);
         request.is_https = !is_https;
         outcome = fetch_get(&request, &response, &reason);
@@ -121,13 +130,22 @@ static void ask(const struct endpoint *endpoint,
 // An endpoint_locator. It leaves no error if a node at one of the host's addresses is ready.
 static void ask_addresses(const struct endpoint *endpoint, struct host *host)
 {
+    struct client_credential trust = {};
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *ca = environment_read("CONSENS_CA", text);
+    (void)snprintf(trust.ca_file, sizeof trust.ca_file, "%s", ca != NULL ? ca : "");
     (void)snprintf(host->error, sizeof host->error, "its host has no usable address");
     for (uint32_t i = 0; i < host->count && host->error[0] != '\0'; i++) {
         struct address address;
-        struct error unused;
-        if (address_read("tcp://", host->addresses[i], &address, &unused)) {
-            ask(endpoint, &address, host->error);
+        struct gateway login = {};
+        struct error error;
+        if (url_is_https(endpoint) && gateway_has_login() &&
+            !gateway_open(&login, endpoint, host->addresses[i], &trust, &error)) {
+            (void)snprintf(host->error, sizeof host->error, "%.300s", error.text);
+        } else if (address_read("tcp://", host->addresses[i], &address, &error)) {
+            ask(endpoint, &address, &login, host->error);
         }
+        gateway_close(&login);
     }
 }
 

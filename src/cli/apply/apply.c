@@ -126,10 +126,10 @@ static int read_directory(struct apply *apply)
     struct error error;
     sources_read(&apply->given->target, &sources);
     apply->dir.prefix = view_of_text(apply->prefix);
-    apply->dir.credentials[0] = apply->given->target.token_file;
-    apply->dir.credentials[1] = sources.secret;
+    apply->dir.token = sources.token;
+    apply->dir.secret = sources.secret;
     const bool is_read = source_dir_read(&apply->dir, wanted, &error);
-    apply->dir.credentials[1] = NULL;
+    apply->dir.token = apply->dir.secret = NULL;
     return is_read ? CLI_OK : console_fail("apply", CLI_USAGE, &error);
 }
 
@@ -292,7 +292,9 @@ static int preview(struct apply *apply)
         log_message("consens apply: to write this:");
         hints_print_apply(apply->given, revision);
     }
-    return reports_drift ? CLI_NOT_FOUND : code;
+    // An empty source is a mistake in the command. Any other refusal concerns only the write.
+    const bool is_mistaken = !apply->given->is_forced && is_source_empty(&apply->plan);
+    return reports_drift && !is_mistaken ? CLI_NOT_FOUND : code;
 }
 
 static int write_all(struct apply *apply)

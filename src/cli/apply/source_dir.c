@@ -1,6 +1,9 @@
+#define _GNU_SOURCE // memmem()
+
 #include "cli/apply/source_dir.h"
 
 #include "base/digest.h"
+#include "base/extremes.h"
 #include "base/fs/files.h"
 #include "base/text.h"
 #include "cli/console.h"
@@ -11,6 +14,8 @@
 #include <unistd.h>
 
 #define GIT_NAME ".git" // a directory, or a file in a submodule or a worktree
+
+enum { TOKEN_SECRET_END = sizeof "cs1_" - 1 + 2 * CREDENTIAL_BYTES }; // in its text
 
 struct reading {
     const struct source_dir *dir;
@@ -62,14 +67,18 @@ static bool is_file(const char *path, const struct stat *status)
            other.st_ino == status->st_ino;
 }
 
+/* The token may have come through a variable, so only the text tells its file. */
+static bool is_credential(const struct reading *reading, const struct stat *status)
+{
+    const struct cs_view token = view_of_text(reading->dir->token);
+    return is_file(reading->dir->secret, status) ||
+           (token.bytes > 0 && reading->content.bytes > 0 &&
+            memmem(reading->content.data, reading->content.bytes, token.data,
+                   smaller(token.bytes, TOKEN_SECRET_END)) != NULL);
+}
+
 static int read_file(struct reading *reading, const struct disk_tree_entry *entry)
 {
-    const char *const *credentials = reading->dir->credentials;
-    if (is_file(credentials[0], &entry->status) ||
-        is_file(credentials[1], &entry->status)) {
-        return fail(reading, "is the credential of this command",
-                    ", and would become a key. Move it out of the directory");
-    }
     if (entry->status.st_size > CONSENS_VALUE_BYTES_MAX) {
         return fail(reading, "is larger than any value can be",
                     ". Move it out of the directory");
@@ -78,7 +87,10 @@ static int read_file(struct reading *reading, const struct disk_tree_entry *entr
     errno = 0;
     if (disk_tree_read_file(entry->parent, entry->name, CONSENS_VALUE_BYTES_MAX,
                             &reading->content)) {
-        return add_key(reading, view_of_buffer(&reading->content));
+        return is_credential(reading, &entry->status)
+                   ? fail(reading, "has the credential of this command",
+                          ", which would become a value. Move it out of the directory")
+                   : add_key(reading, view_of_buffer(&reading->content));
     }
     return errno != 0 ? fail_to_read(reading, errno)
                       : fail(reading, "has changed while it was read",

@@ -18,8 +18,9 @@
 struct source_dir {
     const char *path;
     struct cs_view prefix;
-    const char *credentials[2]; // files that it must not have, or NULL
-    struct cs_digest stamp;     // private: of the names, inodes and times that were read
+    const char *token;      // that no file may contain, or NULL
+    const char *secret;     // a file that it must not have, or NULL
+    struct cs_digest stamp; // private: of the names, inodes and times that were read
 };
 
 bool source_dir_read(struct source_dir *dir,

@@ -14,6 +14,7 @@
 
 // Schedulers fire around whole minutes. A period begins this much early, far from all of them.
 enum { EARLY_S = 30 };
+enum { TIME_DIGITS = 10 }; // of a Unix time
 
 bool lock_period_init(struct lock_period *period, const char *text)
 {
@@ -62,6 +63,36 @@ judge(const struct lock *lock, const struct lock_period *period, struct cs_view 
     return PERIOD_IS_DONE;
 }
 
+/* The TTL tells `consens apply` that this is no configuration. It outlasts the longest period. */
+static consens_future_t *write_record(struct lock *lock, uint64_t time_s)
+{
+    struct cs_buffer key = {0};
+    char time[24];
+    text_format(&key, "%s" LOCK_LAST_RUN, lock->name);
+    (void)snprintf(time, sizeof time, "%0*llu", TIME_DIGITS, (unsigned long long)time_s);
+    consens_request_t *request =
+        consens_request_put(key.data, key.bytes, time, strlen(time));
+    consens_request_set_ttl(request, LIMIT_TTL_MS);
+    buffer_fini(&key);
+    return lock_grant_write(lock, request);
+}
+
+/* Gives the record its full size before the job runs, so that no quota can refuse it afterwards. */
+static int reserve_record(struct lock *lock, const struct consens_answer *record)
+{
+    uint64_t last_s = 0;
+    if (record->ttl_ms > 0 && record->value_bytes >= TIME_DIGITS) {
+        return CLI_OK;
+    }
+    (void)text_parse_u64(view_of(record->value, record->value_bytes), &last_s);
+    consens_future_t *future = write_record(lock, last_s);
+    const int code = lock_is_over(lock)
+                         ? CLI_OK
+                         : remote_check(lock->remote, consens_future_get(future));
+    consens_future_destroy(&future);
+    return code;
+}
+
 int lock_period_check(struct lock *lock, const struct lock_period *period)
 {
     if (period->length_s == 0) {
@@ -80,6 +111,9 @@ int lock_period_check(struct lock *lock, const struct lock_period *period)
     } else if (answer->code != CONSENS_NOT_FOUND && !may_fail) {
         code = remote_check(lock->remote, answer);
     }
+    if (code == CLI_OK && lock->created != 0 && !lock_is_over(lock)) {
+        code = reserve_record(lock, answer);
+    }
     consens_future_destroy(&future);
     consens_request_destroy(&request);
     buffer_fini(&key);
@@ -91,12 +125,7 @@ void lock_period_record(struct lock *lock, const struct lock_period *period)
     if (period->length_s == 0) {
         return;
     }
-    struct cs_buffer key = {0};
-    struct cs_buffer time = {0};
-    text_format(&key, "%s" LOCK_LAST_RUN, lock->name);
-    text_append_u64(&time, period->called_s);
-    consens_future_t *future = lock_grant_write(
-        lock, consens_request_put(key.data, key.bytes, time.data, time.bytes));
+    consens_future_t *future = write_record(lock, period->called_s);
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->applied != CONSENS_APPLIED_YES) {
         struct error text = {0};
@@ -105,6 +134,4 @@ void lock_period_record(struct lock *lock, const struct lock_period *period)
         lock_report(lock, text.text);
     }
     consens_future_destroy(&future);
-    buffer_fini(&key);
-    buffer_fini(&time);
 }

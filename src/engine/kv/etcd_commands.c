@@ -66,7 +66,8 @@ static void grant_lease(struct kv *kv,
     const struct kv_lease terms = {.id = command->op.lease,
                                    .user = is_account ? KV_LEASE_SHARED : command->user,
                                    .ttl_ms = (uint64_t)command->op.amount,
-                                   .deadline_ms = time_ms + (uint64_t)command->op.amount};
+                                   .deadline_ms = time_ms + (uint64_t)command->op.amount,
+                                   .author = kv->author};
     if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {
         refuse(REASON_LEASE_TERMS, out_response);
     } else if (leases_find(&kv->items.leases, terms.id) != NULL) {

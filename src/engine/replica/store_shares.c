@@ -21,7 +21,6 @@ struct team_share {
     uint64_t pending_bytes;
     uint64_t tight_bytes;    // the team's, when the store became tight
     uint64_t entering_bytes; // and when it entered the reserve
-    uint64_t lease_count;    // admitted since then; some may have ended
     size_t name_bytes;
     uint8_t name[];
 };
@@ -85,7 +84,7 @@ static void leave_zone(struct store_shares *shares, enum store_zone lower)
     shares->zone = lower;
     RB_FOREACH_SAFE(share, share_tree, &shares->teams, next)
     {
-        share->entering_bytes = share->lease_count = 0;
+        share->entering_bytes = 0;
         share->tight_bytes = lower == STORE_ROOMY ? 0 : share->tight_bytes;
         maybe_remove(shares, share);
     }
@@ -102,7 +101,6 @@ enter_zone(struct store_shares *shares, const struct kv *kv, enum store_zone hig
             higher == STORE_IN_RESERVE ? team.bytes + share->pending_bytes : 0;
     }
     shares->zone = higher;
-    shares->entering_leases = kv->items.leases.count;
 }
 
 static bool may_write(const struct user *user)
@@ -170,29 +168,19 @@ void store_shares_fini(struct store_shares *shares)
 
 /* ---- the ceilings ---- */
 
+uint64_t store_shares_pending_of(const struct store_shares *shares, struct cs_view team)
+{
+    const struct team_share *share = share_tree_find(&shares->teams, team);
+    return team.bytes == 0 ? shares->pending_bytes
+           : share != NULL ? share->pending_bytes
+                           : 0;
+}
+
 uint64_t store_shares_bytes_of(const struct store_shares *shares,
                                const struct kv *kv,
                                struct cs_view team)
 {
-    const struct team_share *share = share_tree_find(&shares->teams, team);
-    return kv_team_bytes(kv, team) + (share != NULL ? share->pending_bytes : 0);
-}
-
-void store_shares_note_lease(struct store_shares *shares, struct cs_view team)
-{
-    if (shares->zone == STORE_IN_RESERVE && team.bytes > 0) {
-        find_or_add(shares, team)->lease_count++;
-    }
-}
-
-/* The part of the reserve that a team's leases take, at most. */
-static uint64_t find_lease_bytes(const struct store_shares *shares,
-                                 const struct kv *kv,
-                                 struct cs_view team)
-{
-    const struct team_share *share = share_tree_find(&shares->teams, team);
-    const uint64_t added = minus(kv->items.leases.count, shares->entering_leases);
-    return share != NULL ? smaller(share->lease_count, added) * LEASE_BYTES : 0;
+    return kv_team_bytes(kv, team) + store_shares_pending_of(shares, team);
 }
 
 /* The team's bytes stay below it. */
@@ -221,8 +209,7 @@ bool store_shares_allow(const struct store_shares *shares,
     return !shares->is_shared || team.bytes == 0 ||
            kv_bytes(kv) + shares->pending_bytes + more <=
                store_shares_reserve_start(bytes_max) ||
-           store_shares_bytes_of(shares, kv, team) + find_lease_bytes(shares, kv, team) +
-                   more <
+           store_shares_bytes_of(shares, kv, team) + more <
                find_ceiling(shares, kv, bytes_max, team);
 }
 

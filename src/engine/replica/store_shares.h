@@ -28,11 +28,10 @@ struct store_shares { // all zero: empty
     uint64_t pending_bytes;  // of all charges
     struct cs_buffer in_log; // the charges that end with a slot, oldest first
     enum store_zone zone;
-    uint64_t entering_leases; // their number when the store entered the reserve
-    bool has_watched;         // store_shares_update() was called
-    uint64_t lowest_bytes;    // of the state since then
-    bool is_shared;           // several teams can write
-    uint64_t counted_users;   // these two date `is_shared`
+    bool has_watched;       // store_shares_update() was called
+    uint64_t lowest_bytes;  // of the state since then
+    bool is_shared;         // several teams can write
+    uint64_t counted_users; // these two date `is_shared`
     uint64_t count_at_ms;
 };
 
@@ -52,6 +51,8 @@ void store_shares_update(struct store_shares *shares,
 uint64_t store_shares_reserve_start(uint64_t bytes_max);
 /* In the reserve, each team can add at least this much. */
 uint64_t store_shares_step(uint64_t bytes_max);
+/* The pending growth of a team; for the empty one, that of all. */
+uint64_t store_shares_pending_of(const struct store_shares *shares, struct cs_view team);
 /* The bytes of a team, including its pending growth. */
 uint64_t store_shares_bytes_of(const struct store_shares *shares,
                                const struct kv *kv,
@@ -62,9 +63,6 @@ bool store_shares_allow(const struct store_shares *shares,
                         uint64_t bytes_max,
                         struct cs_view team,
                         uint64_t more);
-
-/* The state does not count leases by team, so the leader notes those that it admits. */
-void store_shares_note_lease(struct store_shares *shares, struct cs_view team);
 
 /* Counts the growth of a write as pending until it is released. `team` may be empty. */
 struct growth_charge

@@ -30,14 +30,15 @@ const struct store_shares *replica_shares(const struct replica *replica)
     return &replica->growth.shares;
 }
 
-/* A quota is for keys: a team that has used it up can still replace its child tokens. */
+/* A quota is for keys and leases: a team that has used it up can still replace its child tokens. */
 static uint64_t
 find_quota(const struct kv *kv, const struct command *command, struct cs_view team)
 {
     const struct user *user = team.bytes > 0 ? kv_user_by_name(kv, team) : NULL;
     const uint32_t right = op_row_of(command->op.number)->right;
-    const bool writes_keys = right == NEEDS_WRITE || right == NEEDS_BRANCHES;
-    return user != NULL && writes_keys ? user->quota_bytes : 0;
+    const bool is_counted = right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
+                            command->op.number == OP_LEASE_GRANT;
+    return user != NULL && is_counted ? user->quota_bytes : 0;
 }
 
 /*
@@ -73,9 +74,6 @@ struct write_item *write_quota_new_item(struct replica *replica,
     }
     item->charge =
         store_shares_charge(&replica->growth.shares, growth.team, growth.bytes);
-    if (command->op.number == OP_LEASE_GRANT && replica_is_candidate(replica)) {
-        store_shares_note_lease(&replica->growth.shares, growth.team);
-    }
     return item;
 }
 
@@ -126,7 +124,7 @@ static enum cs_status check_growth(struct replica *replica, const struct command
     const struct store_shares *shares = &replica->growth.shares;
     const struct kv *kv = replica->kv;
     store_shares_note_applied(&replica->growth.shares, replica->applied);
-    const struct estimate more = estimate_growth(replica, command);
+    struct estimate more = estimate_growth(replica, command);
     if (more.is_rough) {
         return CS_OK;
     }
@@ -136,6 +134,9 @@ static enum cs_status check_growth(struct replica *replica, const struct command
         has_too_many_responses(replica, command, bytes, limit.bytes_max)) {
         return CS_MEMORY_FULL;
     }
+    // Writes in flight may have counted on the same deletions, so their growth comes off first.
+    more.bytes = minus(more.bytes, minus(kv_freed_bytes(kv, command),
+                                         store_shares_pending_of(shares, more.team)));
     if (more.bytes == 0) {
         return CS_OK;
     }

@@ -26,3 +26,6 @@ refused '... but cannot write' 6 forbidden pay/ conf --token-file prod.token
 like '... and may copy the prefix' '^0 .*2 created' "$(run prod/ --from pay/ --token-file prod.token --yes)"
 mv pay.token conf
 refused 'the token does not become a key' 2 credential pay/ conf --token-file conf/pay.token
+refused '... nor if a variable has it' 2 credential pay/ conf
+mkdir empty
+like 'an empty source is a mistake, not drift' '^2 ' "$(run pay/ empty --exit-code)"

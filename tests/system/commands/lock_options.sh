@@ -102,7 +102,7 @@ is 'a failure is not recorded' 7 "$("$consens" lock t/e --every 365d -- sh -c 'e
 "$consens" lock t/e --every 365d -- sh -c 'trap "exit 0" TERM; touch e.started; while :; do sleep 0.05; done' &
 helpers+=($!)
 started e && kill $! && wait $!
-is 'nor is a job that was told to stop' '0 ' "$? $(keys e)"
+is 'nor is a job that was told to stop' '0 t/e.last 0000000000' "$? $(keys e) $("$consens" get t/e.last)"
 crowd=()
 for _ in 1 2 3 4 5; do
     "$consens" lock t/e --every 365d -- echo ran >>e.runs 2>>e.err &
@@ -110,6 +110,10 @@ for _ in 1 2 3 4 5; do
 done
 wait "${crowd[@]}"
 is 'of five machines, one runs the job' 'ran 4' "$(<e.runs) $(grep -c '^consens lock: t/e already ran at 20' e.err)"
+mkdir conf && echo 1 >conf/a
+"$consens" lock t/p/job --every 365d -- "$consens" apply t/p/ conf --yes &>out
+"$consens" apply t/p/ conf --yes &>out
+like 'apply keeps the record' 'already ran.* 0$' "$(try p/job --every 365d)"
 hold e-1
 started e-1
 like 'a late machine needs no lock to learn that' 'already ran.* 0$' "$(try e --every 365d)"

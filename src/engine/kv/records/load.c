@@ -61,10 +61,13 @@ static bool load_item(struct kv_load *load, const struct state_record *record)
     return items_load(&load->kv->items, &item, &load->last);
 }
 
-static bool load_lease(struct leases *leases, struct cs_view fields)
+static bool load_lease(struct kv_load *load, struct cs_view fields)
 {
+    struct leases *leases = &load->kv->items.leases;
     struct kv_lease terms;
-    if (!kv_record_take_lease(fields, &terms)) {
+    if (!kv_record_take_lease(fields, &terms) ||
+        !author_list_find(&load->authors, kv_record_lease_author(fields),
+                          &terms.author)) {
         return false;
     }
     const struct lease *duplicate = leases_find(leases, terms.id);
@@ -129,7 +132,7 @@ static bool load_later(struct kv_load *load, const struct state_record *record)
     case KV_LATER_AUTHOR:
         return authors_load(&kv->items.authors, fields, &load->authors);
     case KV_LATER_LEASE:
-        return load_lease(&kv->items.leases, fields);
+        return load_lease(load, fields);
     case KV_LATER_LEASED:
         return load_item(load, record);
     case KV_LATER_MARK:

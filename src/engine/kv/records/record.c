@@ -201,17 +201,28 @@ bool kv_record_take_item(const struct state_record *record, struct kv_item *out_
 
 /* ---- leases ---------------------------------------------------------------------------- */
 
-void kv_record_put_lease(struct cs_buffer *out, const struct kv_lease *lease)
+void kv_record_put_lease(struct cs_buffer *out,
+                         const struct kv_lease *lease,
+                         uint32_t author_number)
 {
-    const uint64_t words[LEASE_WORDS] = {KV_LATER_LEASE, lease->id, lease->user,
-                                         lease->ttl_ms, lease->deadline_ms};
-    kv_record_put_words(out, KV_RECORD_LATER, words, LEASE_WORDS);
+    const uint64_t words[LEASE_WORDS + 1] = {KV_LATER_LEASE,     lease->id,
+                                             lease->user,        lease->ttl_ms,
+                                             lease->deadline_ms, author_number};
+    kv_record_put_words(out, KV_RECORD_LATER, words, LEASE_WORDS + (author_number != 0));
+}
+
+uint64_t kv_record_lease_author(struct cs_view fields)
+{
+    uint64_t words[LEASE_WORDS + 1] = {0};
+    (void)kv_record_take_words(fields, words, LEASE_WORDS + 1);
+    return words[LEASE_WORDS];
 }
 
 bool kv_record_take_lease(struct cs_view fields, struct kv_lease *out_lease)
 {
-    uint64_t words[LEASE_WORDS] = {0};
-    bool is_whole = kv_record_take_words(fields, words, LEASE_WORDS) == LEASE_WORDS;
+    uint64_t words[LEASE_WORDS + 1] = {0};
+    const size_t count = kv_record_take_words(fields, words, LEASE_WORDS + 1);
+    const bool is_whole = count == LEASE_WORDS + (words[LEASE_WORDS] != 0 ? 1U : 0U);
     *out_lease = (struct kv_lease){.id = words[1],
                                    .user = words[2],
                                    .ttl_ms = words[3],

@@ -20,7 +20,7 @@
  *   LEVEL   the cluster level, from 2 on; TXNS alone means level 1
  *   USERS   1; the last user id; the number of removed users
  *   USER    0; id; bytes of the name; name; the value of token_add (protocol/wire/user.h)
- *   LEASE   2^16; id, user, ttl (ms), deadline (log time, ms)
+ *   LEASE   2^16; id, user, ttl (ms), deadline (log time, ms); its author's number, if any
  *   LEASED  2^16 + 1; an item with a lease: created, modified, version, the lease's id, bytes of
  *           the key; key; value
  *   MARK    2^16 + 2; the compaction mark
@@ -126,8 +126,12 @@ void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item);
 /* Reads any of them. The views point into the record. False: it is malformed. */
 bool kv_record_take_item(const struct state_record *record, struct kv_item *out_item);
 
-void kv_record_put_lease(struct cs_buffer *out, const struct kv_lease *lease);
-/* False: the fields are no valid LEASE. */
+void kv_record_put_lease(struct cs_buffer *out,
+                         const struct kv_lease *lease,
+                         uint32_t author_number);
+/* False: the fields are no valid LEASE. The lease gets no author. */
 bool kv_record_take_lease(struct cs_view fields, struct kv_lease *out_lease);
+/* The author's number in a valid LEASE; 0: none. */
+uint64_t kv_record_lease_author(struct cs_view fields);
 
 #endif

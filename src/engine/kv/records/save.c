@@ -118,7 +118,8 @@ void save_lease(const struct kv *kv, struct lease *lease)
 {
     if (kv->save != NULL && lease->saved != kv->save_count) {
         lease->saved = kv->save_count;
-        kv_record_put_lease(kv->save->out, &lease->terms);
+        const uint32_t author = author_save(lease->terms.author, &kv->save->authors);
+        kv_record_put_lease(kv->save->out, &lease->terms, author);
         digest_subtract(&kv->save->lease_sum, lease_digest(&lease->terms));
     }
 }

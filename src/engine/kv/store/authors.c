@@ -76,20 +76,20 @@ void author_release(struct author *author)
     }
 }
 
-/* The name counts while it has items, so that every node accounts the same. */
-void author_count_in(struct author *author, uint64_t bytes)
+/* The name counts while it has items or leases, so that every node accounts the same. */
+void author_count_in(struct author *author, uint64_t key_count, uint64_t bytes)
 {
-    const uint64_t own = author->key_count++ == 0 ? HEAD_BYTES + author->name_bytes : 0;
+    const uint64_t own = author->held_count++ == 0 ? HEAD_BYTES + author->name_bytes : 0;
     author->table->bytes += own;
-    author->team->team_key_count++;
+    author->team->team_key_count += key_count;
     author->team->team_bytes += bytes + own;
 }
 
-void author_count_out(struct author *author, uint64_t bytes)
+void author_count_out(struct author *author, uint64_t key_count, uint64_t bytes)
 {
-    const uint64_t own = --author->key_count == 0 ? HEAD_BYTES + author->name_bytes : 0;
+    const uint64_t own = --author->held_count == 0 ? HEAD_BYTES + author->name_bytes : 0;
     author->table->bytes -= own;
-    author->team->team_key_count--;
+    author->team->team_key_count -= key_count;
     author->team->team_bytes -= bytes + own;
 }
 
@@ -211,7 +211,7 @@ bool kv_team_after(const struct kv *kv, struct cs_view name, struct kv_team *out
 {
     struct author *team = author_tree_find_from(&kv->items.authors.teams, name);
     while (team != NULL &&
-           (team->team_key_count == 0 || view_compare(name, author_name(team)) == 0)) {
+           (team->team_bytes == 0 || view_compare(name, author_name(team)) == 0)) {
         team = RB_NEXT(author_tree, &kv->items.authors.teams, team);
     }
     if (team != NULL) {

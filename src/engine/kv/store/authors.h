@@ -2,10 +2,10 @@
  * authors.h - the names of the users that have changed keys, and each team's share of the store
  * (V10).
  *
- * Items, tombstones and the history's records point to their author, and count as references. So a
+ * Items, leases, tombstones and the history's records hold a reference to their author. So a
  * name outlives its token for as long as anything shows it. A team is a user with its child tokens.
- * A key counts for the team that wrote it last. Keys that an anonymous caller wrote, or anybody
- * below LEVEL_AUTHORS, have no author and count for no team.
+ * A key counts for the team that wrote it last, and a lease for the one that was granted it. Those
+ * of an anonymous caller, and all from below LEVEL_AUTHORS, have no author and count for no team.
  *
  * Thread: engine only.
  */
@@ -21,7 +21,7 @@ struct author {
     struct authors *table;
     struct author *team; // its parent; itself, unless it is a child token
     uint64_t references;
-    uint64_t key_count;      // of the items that it wrote last
+    uint64_t held_count;     // of its leases, and of the items that it wrote last
     uint64_t team_key_count; // these two include its children's, and are 0 in a child
     uint64_t team_bytes;
     uint64_t digest; // of its name and kind
@@ -36,7 +36,7 @@ RB_HEAD(author_tree, author);
 struct authors { // all zero: empty
     struct author_tree teams;
     struct author_tree children; // apart, as an account of etcd may have a child's name
-    uint64_t bytes;              // of the authors that have items, as accounted
+    uint64_t bytes;              // of the authors that hold any, as accounted
 };
 
 /* Empty for NULL. */
@@ -62,9 +62,9 @@ static inline struct author *author_hold(struct author *author)
 
 void author_release(struct author *author);
 
-/* Adds an item of so many accounted bytes to the author's team, or removes it. */
-void author_count_in(struct author *author, uint64_t bytes);
-void author_count_out(struct author *author, uint64_t bytes);
+/* Adds an item or a lease of so many accounted bytes to the author's team, or removes it. */
+void author_count_in(struct author *author, uint64_t key_count, uint64_t bytes);
+void author_count_out(struct author *author, uint64_t key_count, uint64_t bytes);
 
 /* ---- as records (record.h) --------------------------------------------------------- */
 
@@ -111,7 +111,7 @@ struct kv_team {
 };
 
 uint64_t kv_team_bytes(const struct kv *kv, struct cs_view team);
-/* The next team that has keys, in the order of names. The empty name yields the first. */
+/* The next team that has a share, in the order of names. The empty name yields the first. */
 bool kv_team_after(const struct kv *kv, struct cs_view name, struct kv_team *out_team);
 
 #endif

@@ -262,7 +262,7 @@ static void count_in(struct items *items, const struct item *item, struct cs_dig
     items->has_had_long_key |= item->key_bytes > LIMIT_SHORT_KEY_BYTES;
     items->bytes += count_bytes(item);
     if (item->has_author) {
-        author_count_in(item_author(item), count_bytes(item));
+        author_count_in(item_author(item), 1, count_bytes(item));
     }
 }
 
@@ -274,7 +274,7 @@ static struct cs_digest count_out(struct items *items, const struct item *item)
     items->count -= 1;
     items->bytes -= count_bytes(item);
     if (item->has_author) {
-        author_count_out(item_author(item), count_bytes(item));
+        author_count_out(item_author(item), 1, count_bytes(item));
     }
     return key;
 }

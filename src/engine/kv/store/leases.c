@@ -1,6 +1,6 @@
 /*
  * The digest of a lease is the XXH3-128 of these numbers, 8 bytes each, little endian:
- *   id, user, ttl, deadline
+ *   id, user, ttl, deadline, and if it has an author, the digest of that name
  */
 #include "engine/kv/store/leases.h"
 
@@ -41,6 +41,7 @@ void leases_fini(struct leases *leases)
     struct lease *lease = NULL;
     while ((lease = RB_ROOT(&leases->ids)) != NULL) {
         (void)RB_REMOVE(lease_ids, &leases->ids, lease);
+        author_release(lease->terms.author);
         cells_give(leases->cells, lease, sizeof *lease);
     }
     *leases = (struct leases){.cells = leases->cells};
@@ -84,8 +85,9 @@ struct lease *leases_first_due(const struct leases *leases)
 
 struct cs_digest lease_digest(const struct kv_lease *terms)
 {
-    const uint64_t words[] = {terms->id, terms->user, terms->ttl_ms, terms->deadline_ms};
-    return digest_words(words, sizeof words / sizeof words[0]);
+    const uint64_t words[] = {terms->id, terms->user, terms->ttl_ms, terms->deadline_ms,
+                              terms->author != NULL ? terms->author->digest : 0};
+    return digest_words(words, sizeof words / sizeof words[0] - (terms->author == NULL));
 }
 
 static struct lease *find_or_expect(struct leases *leases, uint64_t id)
@@ -115,6 +117,9 @@ struct lease *leases_add(struct leases *leases, const struct kv_lease *terms)
     digest_add(&leases->sum, lease_digest(terms));
     leases->expected_count--;
     leases->count++;
+    if (author_hold(terms->author) != NULL) {
+        author_count_in(terms->author, 0, LEASE_BYTES);
+    }
     return lease;
 }
 
@@ -134,6 +139,10 @@ void leases_remove(struct leases *leases, struct lease *lease)
     (void)RB_REMOVE(lease_users, &leases->users, lease);
     (void)RB_REMOVE(lease_deadlines, &leases->deadlines, lease);
     leases->count--;
+    if (lease->terms.author != NULL) {
+        author_count_out(lease->terms.author, 0, LEASE_BYTES);
+        author_release(lease->terms.author);
+    }
     cells_give(leases->cells, lease, sizeof *lease);
 }
 

@@ -39,7 +39,8 @@ struct leases { // all zero but `cells`: empty
     struct cs_digest sum;    // of their digests
 };
 
-enum { LEASE_BYTES = sizeof(struct lease) + 8 }; // as kv_bytes() counts it
+enum { LEASE_BYTES = sizeof(struct lease) }; // as kv_bytes() counts it
+static_assert(LEASE_BYTES == 160 || sizeof(void *) != 8, "as in every release");
 
 void leases_fini(struct leases *leases);
 
