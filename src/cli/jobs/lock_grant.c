@@ -24,7 +24,9 @@ static void report_holder(struct lock *lock, consens_future_t *grant)
     consens_future_t *future = lock_await(lock, lock_submit(lock, request), grant);
     const struct consens_answer *answer = consens_future_get(future);
     struct error holder = {0};
-    if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
+    // A key that never expires may be no lock but a secret, which must stay out of a log.
+    if (answer->code == CONSENS_OK && answer->value_bytes > 0 &&
+        (answer->ttl_left_ms > 0 || terminal_is(stderr))) {
         error_add(&holder, " by %.*s", HOLDER_BYTES, (const char *)answer->value);
         console_sanitize(holder.text);
     }

@@ -285,6 +285,8 @@ bool admin_serve_limits(struct exchange *exchange)
         {"user_grants", LIMIT_USER_GRANTS},
         {"user_prefix_bytes", LIMIT_USER_PREFIX_BYTES},
         {"users_text_bytes", LIMIT_USERS_TEXT_BYTES},
+        {"user_children", LIMIT_USER_CHILDREN},
+        {"children_text_bytes", LIMIT_CHILDREN_TEXT_BYTES},
         {"accounts", LIMIT_ACCOUNTS},
         {"roles", LIMIT_ROLES},
         {"accounts_bytes", LIMIT_ACCOUNTS_BYTES},

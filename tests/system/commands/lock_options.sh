@@ -97,6 +97,9 @@ wait "${crowd[@]}"
 like 'each job of a crowd runs, with at most two others' '^48 [123]$' \
     "$(awk '{ sum += $1; most = sum > most ? sum : most } END { print NR, most }' many.log)$(keys many)"
 
+"$consens" put t/password secret --quiet
+is 'a log does not get the value of an ordinary key' 'consens lock: t/password is held 3' "$(try password)"
+
 # ---- --every. The periods are long, so that none ends during the test.
 is 'a failure is not recorded' 7 "$("$consens" lock t/e --every 365d -- sh -c 'exit 7'; echo $?)"
 "$consens" lock t/e --every 365d -- sh -c 'trap "exit 0" TERM; touch e.started; while :; do sleep 0.05; done' &

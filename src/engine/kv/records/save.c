@@ -24,6 +24,7 @@ struct save {
     uint64_t revision;          // at the start
     struct cs_buffer kept;      // records made at the start, and then stored responses
     size_t kept_at;             // those before this offset are in `out`
+    struct cs_buffer deletions; // also made at the start; they follow the responses
     struct cs_digest kept_sum;  // digests at the start, minus those in `out`
     struct cs_digest item_sum;  // likewise
     struct cs_digest lease_sum; // likewise
@@ -63,8 +64,9 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     }
     sessions_save(&kv->sessions, &save->kept);
     if (kv->level >= LEVEL_FIRST) { // false only before any level, or in old logs
-        deletions_save(&kv->deletions, &save->authors, &save->kept);
-        kv_record_put_words(&save->kept, KV_RECORD_TXNS, &kv->deletions.forgotten, 1);
+        deletions_save(&kv->deletions, &save->authors, &save->deletions);
+        kv_record_put_words(&save->deletions, KV_RECORD_TXNS, &kv->deletions.forgotten,
+                            1);
     }
     idempotency_save_begin(&kv->idempotency, &save->kept);
     kv->save = save;
@@ -176,13 +178,24 @@ static bool is_zero(struct cs_digest digest)
     return digest.high == 0 && digest.low == 0;
 }
 
+/* False: no record is left before the leases. */
+static bool refill_kept(struct kv *kv)
+{
+    struct save *save = kv->save;
+    if (save->kept.bytes == 0 && !idempotency_save_next(&kv->idempotency)) {
+        buffer_fini(&save->kept);
+        save->kept = save->deletions;
+        save->deletions = (struct cs_buffer){0};
+    }
+    return save->kept.bytes > 0;
+}
+
 enum kv_save_step kv_save_next(struct kv *kv, size_t bytes)
 {
     struct save *save = kv->save;
     CHECK(save != NULL);
     size_t done_bytes = 0;
-    while (done_bytes < bytes &&
-           (save->kept.bytes > 0 || idempotency_save_next(&kv->idempotency))) {
+    while (done_bytes < bytes && refill_kept(kv)) {
         done_bytes += append_kept(save);
     }
     struct lease *lease = NULL;
@@ -211,6 +224,7 @@ void kv_save_abandon(struct kv *kv)
     if (kv->save != NULL) {
         idempotency_save_end(&kv->idempotency);
         buffer_fini(&kv->save->kept);
+        buffer_fini(&kv->save->deletions);
         free(kv->save);
         kv->save = NULL;
     }
