@@ -262,7 +262,8 @@ static void draw_sessions(struct swarm *swarm, uint64_t seed)
     uint64_t most = random_between(&random, 1, 6);
     swarm->sessions_max = is_narrow ? most : LIMIT_SESSIONS;
     bool has_few_responses = random_permille(&random, 250);
-    swarm->responses_limit_bytes = has_few_responses ? random_between(&random, 8000, 64000) : 0;
+    swarm->responses_limit_bytes =
+        has_few_responses ? random_between(&random, 8000, 64000) : 0;
 }
 
 /* In half of the seeds clients ask for more than plain reads and writes. */

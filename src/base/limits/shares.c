@@ -36,7 +36,7 @@ static struct share_counter *chains[CHAINS];
 // By descriptor. It spares a request the lock while its connection keeps its user.
 static _Atomic uint64_t assigned_users[LIMIT_OPEN_FILES];
 
-/* The id comes from the name, so a user gains no further share by logging in again or by a child. */
+/* The id comes from the name, so neither a new login nor a child gains a further share. */
 uint64_t caller_user_of(struct cs_view name)
 {
     if (name.bytes == 0) {

@@ -160,7 +160,7 @@ struct waiter *waiters_add(struct waiters *waiters,
     return waiter;
 }
 
-/* A team's long polls count apart, or they could keep it from releasing the lock that they await. */
+/* A team's long polls count apart, or they could keep it from releasing the awaited lock. */
 bool waiters_take_share(struct waiters *waiters, struct waiter *waiter, uint64_t team)
 {
     const bool is_long_poll = waiter->is_cancellable && waiter->wait_until_ms != 0;
