@@ -29,3 +29,14 @@ refused 'the token does not become a key' 2 credential pay/ conf --token-file co
 refused '... nor if a variable has it' 2 credential pay/ conf
 mkdir empty
 like 'an empty source is a mistake, not drift' '^2 ' "$(run pay/ empty --exit-code)"
+
+# Two copies would not fit into the quota.
+rm conf/pay.token && head -c 60000 /dev/zero >conf/m
+CONSENS_TOKEN=$(env -u CONSENS_TOKEN consens token add small --write small/ --quota 100K --config consens.cfg)
+run small/ conf --yes >out
+for name in a z; do
+    mv conf/m conf/$name
+    like "a quota allows renaming m to $name" '^0 .*1 created, 0 updated, 1 deleted' "$(run small/ conf --yes | tee out)"
+    is '... and its undo' '1 created, 0 updated, 1 deleted, 0 skipped' "$(follow)"
+    mv conf/$name conf/m
+done
