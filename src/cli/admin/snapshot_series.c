@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/fs/path.h"
 #include "base/log.h"
 #include "base/state_record.h"
 #include "base/timestamp.h"
@@ -215,17 +216,6 @@ struct rotation {
     size_t count;
 };
 
-struct path {
-    char text[OUTPUT_PATH_BYTES + NAME_BYTES];
-};
-
-static struct path path_of(const struct series *series, const char *name)
-{
-    struct path path;
-    (void)snprintf(path.text, sizeof path.text, "%s/%s", series->directory, name);
-    return path;
-}
-
 /*
  * False for another cluster's backup, a link, and a file whose header or index cannot be read.
  * Otherwise raises rotation->best to the backup's contents.
@@ -233,7 +223,7 @@ static struct path path_of(const struct series *series, const char *name)
 static bool
 read_backup(struct rotation *rotation, const char *name, struct old_backup *out)
 {
-    const struct path path = path_of(rotation->series, name);
+    const struct path path = path_of(rotation->series->directory, name);
     struct stat status;
     if (lstat(path.text, &status) != 0 || !S_ISREG(status.st_mode)) {
         return false;
@@ -303,7 +293,7 @@ static void omit_damaged(struct rotation *rotation)
         if (!leads_day && (i > 0 || rotation->new_count > 0)) {
             continue;
         }
-        const struct path path = path_of(rotation->series, backups[i].name);
+        const struct path path = path_of(rotation->series->directory, backups[i].name);
         struct snapshot_file file;
         struct snapshot_report report;
         snapshot_file_init(&file, path.text);
@@ -350,7 +340,7 @@ static bool delete_backup(struct rotation *rotation,
                           const struct old_backup *backup,
                           struct error *out_error)
 {
-    const struct path path = path_of(rotation->series, backup->name);
+    const struct path path = path_of(rotation->series->directory, backup->name);
     if (backup->is_last_with_keys) {
         (void)printf("kept %s, the newest backup with keys%s\n", path.text,
                      backup->best_newer == EXPIRING_KEYS ? " that do not expire" : "");

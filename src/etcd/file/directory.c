@@ -7,6 +7,7 @@
 
 #include "base/digest.h"
 #include "base/fs/files.h"
+#include "base/fs/path.h"
 #include "etcd/file/layout.h"
 
 #include <dirent.h>
@@ -24,21 +25,10 @@
 // A .snap file has all keys of the v2 API. A larger one counts as damaged.
 enum { SNAP_BYTES_MAX = 1024 * 1024 * 1024 };
 
-struct path {
-    char text[2 * ETCD_PATH_BYTES];
-};
-
 struct listing { // sorted
     struct dirent **names;
     int count; // negative: errno has the cause
 };
-
-static struct path path_of(const char *directory, const char *name)
-{
-    struct path path;
-    (void)snprintf(path.text, sizeof path.text, "%s/%s", directory, name);
-    return path;
-}
 
 static int is_segment(const struct dirent *entry)
 {

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/extremes.h"
+#include "base/fs/path.h"
 #include "base/text.h"
 #include "config/environment.h"
 #include "config/names.h"
@@ -23,10 +24,6 @@ enum {
     UNWRITTEN_SLOTS_MAX = 256,
     UNWRITTEN_SNAPSHOT_BYTES_MAX = 64 * 1024,
     TYPOS_MAX = 2, // in a path
-};
-
-struct path {
-    char text[PATH_MAX];
 };
 
 /* False if the result is too long. */

@@ -1,5 +1,6 @@
 #include "node/start/nearby_data.h"
 
+#include "base/fs/path.h"
 #include "engine/wal/superblock.h"
 #include "node/datadir/inspect.h"
 
@@ -10,24 +11,9 @@
 #include <unistd.h>
 
 enum {
-    PATH_BYTES = 4096 + 1024,
     // Read for one pattern, so that a huge directory cannot delay the start.
     NAMES_MAX = 4096,
 };
-
-struct path {
-    char text[PATH_BYTES];
-};
-
-/* A path that is too long becomes "", which does not exist. */
-static struct path path_of(const char *directory, const char *name)
-{
-    struct path path;
-    if (snprintf(path.text, sizeof path.text, "%s/%s", directory, name) >= PATH_BYTES) {
-        path.text[0] = '\0';
-    }
-    return path;
-}
 
 static bool has(const char *directory, const char *name)
 {

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/fs/path.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "config/members.h"
@@ -18,17 +19,6 @@
 
 #define UPLOAD_NAME "uploaded-backup"
 #define MARK_NAME   "bootstrap"
-
-struct path {
-    char text[sizeof(struct settings){}.data_directory + sizeof "/" UPLOAD_NAME];
-};
-
-static struct path path_of(const char *directory, const char *name)
-{
-    struct path path;
-    (void)snprintf(path.text, sizeof path.text, "%s/%s", directory, name);
-    return path;
-}
 
 static struct path upload_path(const struct engine *engine)
 {

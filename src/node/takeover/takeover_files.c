@@ -3,6 +3,7 @@
 
 #include "base/fs/files.h"
 #include "base/fs/owner.h"
+#include "base/fs/path.h"
 #include "etcd/file/directory.h"
 
 #include <dirent.h>
@@ -15,17 +16,6 @@
 #define KEPT_WAL  TAKEOVER_KEPT_NAME "/wal"
 
 enum { FILE_MODE = 0600, EARLIER_MAX = 1000 };
-
-struct path {
-    char text[ETCD_PATH_BYTES];
-};
-
-static struct path path_of(const char *member, const char *name)
-{
-    struct path path;
-    (void)snprintf(path.text, sizeof path.text, "%s/%s", member, name);
-    return path;
-}
 
 static int error_of(int result)
 {
