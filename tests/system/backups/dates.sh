@@ -28,7 +28,7 @@ arrange one foreign two two unknown three
 is 'equal revisions and foreign files get no warning' 0 "$(said export --from b | grep -c warning)"
 arrange two three one
 like 'a clock that was ahead is named in a rollback' "$(warning 2003 2002).*\"three\" -> \"one\"" \
-    "$(said rollback key --partial --from b --at 10m)"
+    "$(said rollback key --partial --from b --at 10m --values)"
 like 'also if an earlier backup is chosen' "$(warning 2003 2002).*using b/$(name_of 2002)" \
     "$(said ls --sizes --from b --at 2002-06-01T00:00:00Z)"
 arrange three foreign one two

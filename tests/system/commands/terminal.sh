@@ -45,10 +45,10 @@ like '--all adds the peers, the slots and the fields' 'PEER ADDRESS STORED SLOT 
 like 'member ls has the same table' "^$members" "$(plain member ls)"
 like '... and omits columns on a narrow terminal' '^NAME ROLE STATE LAG URL\|' "$(columns=56 plain member ls)"
 when='20[-0-9T:]+(Z|\+00:00) [0-9]+ s'
-like 'history has a heading and ages' "^REVISION TIME AGE EVENT VALUE\|[0-9]+ $when put red\|[0-9]+ $when put blue$" "$(plain history app/color)"
-like '... also for a prefix' "^REVISION TIME AGE EVENT KEYS\|[0-9]+ $when put app/new\|" "$(plain history --prefix app/)"
+like 'history has a heading and ages' "^REVISION TIME AGE EVENT USER VALUE\|[0-9]+ $when put root red\|[0-9]+ $when put root blue$" "$(plain history app/color)"
+like '... also for a prefix' "^REVISION TIME AGE EVENT USER KEYS\|[0-9]+ $when put root app/new\|" "$(plain history --prefix app/)"
 "$consens" put long "$(printf %05000d 0)" >/dev/null
-like '... and cuts a long value' ' put 0{200}\.\.\. \(--json shows all\)$' "$(plain history long)"
+like '... and cuts a long value' ' put root 0{200}\.\.\. \(--json shows all\)$' "$(plain history long)"
 like '... but not in a pipe' '0{250}$' "$("$consens" history long)"
 like 'token ls has a heading' '^NAME RIGHTS\|.*web read .*, write "web/"' "$(plain token ls)"
 is 'ls --sizes has units' 'SIZE KEYS NAME| 2.0 KiB 3 app/' "$(plain ls --sizes app | sed 's/^ //')"
@@ -65,7 +65,7 @@ for command in status 'member ls' 'history --prefix odd/' 'token ls' 'ls -l odd/
         "$({ NO_COLOR=1 on_terminal "${words[@]}"; TERM=dumb on_terminal "${words[@]}"; "$consens" "${words[@]}" 2>&1; } | grep -a "$esc")"
 done
 is 'top sends a dumb terminal no sequence' '' "$(TERM=dumb first_top | grep -a "$esc")"
-like 'a value is escaped' ' put \\x1b\[2J\\xc2\\x9b$' "$(plain history $'odd/\e[31m\t')"
+like 'a value is escaped' ' put root \\x1b\[2J\\xc2\\x9b$' "$(plain history $'odd/\e[31m\t')"
 is 'color changes no text' "$(NO_COLOR=1 on_terminal rollback app/ --revision "$past")" \
     "$(on_terminal rollback app/ --revision "$past" | sed "s/$esc\[[0-9]*m//g")"
 
