@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/jobs/lock_grant.h"
 #include "cli/jobs/lock_period.h"
@@ -256,6 +257,9 @@ static bool check_options(const struct lock_options *options,
         log_message("consens lock: use either --every or --holders");
     } else if (options->value != NULL && options->value[0] == '\0') {
         log_message("consens lock: --value is empty; pass the text to publish");
+    } else if (options->value != NULL && text_begins(options->value, SEMAPHORE_START)) {
+        log_message("consens lock: a value that begins with \"" SEMAPHORE_START
+                    "\" marks a lock with --holders; choose another --value");
     } else if (strlen(keys->name) > lock_keys_name_bytes_max(keys)) {
         log_message("consens lock: the name is too long: it has at most %zu bytes",
                     lock_keys_name_bytes_max(keys));

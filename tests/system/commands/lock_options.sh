@@ -100,6 +100,8 @@ like 'each job of a crowd runs, with at most two others' '^48 [123]$' \
 "$consens" put t/password secret --quiet
 is 'a log does not get the value of an ordinary key' 'consens lock: t/password is held 3' "$(try password)"
 
+like 'a value cannot pass for a semaphore' 'another --value 2$' "$(try m --value 'up to 2 holders, TTL 30000 ms')"
+
 # ---- --every. The periods are long, so that none ends during the test.
 is 'a failure is not recorded' 7 "$("$consens" lock t/e --every 365d -- sh -c 'exit 7'; echo $?)"
 "$consens" lock t/e --every 365d -- sh -c 'trap "exit 0" TERM; touch e.started; while :; do sleep 0.05; done' &
