@@ -9,11 +9,12 @@ cd "$work" || exit 1
 secure_cluster 1
 
 root() { "$consens" "$@" --config consens.cfg 2>/dev/null; }
-as() { "$consens" "$2" --endpoints "$(url 0)" --token-file "$1" "${@:3}" 2>/dev/null; }
+as() { "$consens" "$2" --endpoints "$(url 0)" --token-file "$1.token" "${@:3}" 2>/dev/null; }
 users_in() { grep -o '"user":"[^"]*"' | cut -d'"' -f4 | xargs; }
 changes() { root history "$@" --users | cut -f3,4 | xargs; }
 
-for name in ann bob; do root token add $name --write app/ >$name; done
+root token add ann --write app/ >ann.token
+root token add bob --write app/ >bob.token
 as ann put app/a 1 --quiet
 as bob put app/a 2 --quiet
 root put app/b 3 --quiet

@@ -18,18 +18,19 @@ export PATH=$work:$PATH
         -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
         -e "s/kv2.example.org:3000/127.0.0.1:${ports[1]}/g" |
     awk '/^```/ { file = file ? "" : ++count "." substr($0, 4); next } file { print >file }'
-is 'each example has its check below' '1. 2. 3.sh 4.sh 5.python 6.js 7.python 8.c' "$(echo [0-9].*)"
-is 'no example has another address' '' "$(grep -l example.org [0-9].*)"
+is 'each example has its check below' '1. 2. 3. 4. 5.sh 6.sh 7.python 8.js 9.python 10.c' "$(echo [0-9].* [0-9][0-9].*)"
+is 'no example has another address' '' "$(grep -l example.org [0-9]*.*)"
 [ "$failed" = 0 ] || exit
 
-is 'the commands for tokens' "$(grep -hv '^\$ ' 1. 2.)" \
-    "$(sed -n 's/^\$ //p' 1. 2. >typed && CONSENS_CONFIG=consens.cfg NO_COLOR=1 script -qec 'bash -e typed' /dev/null </dev/null | tr -d '\r')"
+masked() { tr -d '\r' | sed -E 's/in (59|60) min +[0-9]+ s ago +pay@[0-9.]+/TIMES/' | tr -s ' '; }
+is 'the commands for tokens' "$(grep -hv '^\$ ' [1-4]. | masked)" \
+    "$(sed -n 's/^\$ //p' [1-4]. >typed && CONSENS_CONFIG=consens.cfg NO_COLOR=1 script -qec 'stty cols 200; bash -e typed' /dev/null </dev/null | masked)"
 # shellcheck source=/dev/null
-. ./3.sh >put.out 2>&1
+. ./5.sh >put.out 2>&1
 is 'the command line' created "$(cat put.out)"
-is curl hello "$(script -qec 'sh 4.sh' /dev/null </dev/null | tr -d '\r')"
-is Python hello "$(/usr/bin/python3 5.python 2>&1)"
-is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 6.js 2>&1)"
-is pyzmq hello "$(/usr/bin/python3 7.python 2>&1)"
-"${CC:-gcc}" -Wall -Werror -I"$root/include" 8.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
+is curl hello "$(script -qec 'sh 6.sh' /dev/null </dev/null | tr -d '\r')"
+is Python hello "$(/usr/bin/python3 7.python 2>&1)"
+is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 8.js 2>&1)"
+is pyzmq hello "$(/usr/bin/python3 9.python 2>&1)"
+"${CC:-gcc}" -Wall -Werror -I"$root/include" 10.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
 is 'libconsens, without OpenSSL' hello "$(./example 2>&1)"

@@ -449,6 +449,8 @@ serves "the cluster serves with the new secret" recovered
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
+excuse 'token add pay' "its times vary: manuals/clients.sh"
+excuse 'token set pay' "it follows that block"
 excuse '\Aapt install' "it needs dpkg and systemd: deploy/package.sh"
 excuse 'CONSENS_USER=root' "it is for a swap from etcd: deploy/timer.sh"
 excuse '\Aetcdctl get' "it is for nodes that start as etcd: restores/undo.sh"
@@ -459,7 +461,7 @@ is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|r
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
     grep -vxE 'systemctl start consens-backup|consens (ca|history|help top|brake CALLER off|token (ls|root))' |
-    grep -vxE 'consens (bootstrap( --from BACKUP| --from-node NAME)?|token rm)' |
+    grep -vxE 'consens (bootstrap( --from BACKUP| --from-node NAME)?|token (rm|set))' |
     grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
     grep -vxE 'consens (sync|env|etcd|watch)' | # the folders deliver, start and watches run these
     grep -vxE 'consens dev( 3)?' | # commands/dev_refusals.sh runs it

@@ -125,7 +125,7 @@ enter() { # COMMAND: on a terminal that wraps no message, whose content is then 
 }
 go_back() { # WHAT PREFIX STATE
     enter "consens history --prefix $2 --since 'yesterday $since'"
-    like "$1: the list has what changed and when" "18:4.:..\+01:00 .* put +$2db.yaml" "$screen"
+    like "$1: the list has what changed and when" "18:4.:..\+01:00 .* put +[a-z-]+ +$2db.yaml" "$screen"
     list=$screen
     enter "$(grep -m 1 -A 1 'a rollback to' <<<"$screen" | tail -n 1)"
     like "$1: the preview has the difference" 'pool: 0.*pool: 20.*broken' "${screen//$'\n'/ }"
