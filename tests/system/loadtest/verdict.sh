@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The load test's reports begin with the result of the check, and with what did not run as asked.
-# needs: time; quicker: test_loadtest_verdict.c, test_loadtest_nemesis.c
+# needs: more time; quicker: test_loadtest_verdict.c, test_loadtest_nemesis.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 loadtest=$(realpath "${LOADTEST:-$here/../../build/loadtest}")

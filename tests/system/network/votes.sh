@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A follower acknowledges a write half a round trip before the leader knows of it, and nobody can tell (A12, R9).
-# needs: time; quicker: test_paxos_votes, and the simulator
+# needs: more time; quicker: test_paxos_votes, and the simulator
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh

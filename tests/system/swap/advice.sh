@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An operator who does what the messages of a swap say keeps every acknowledged write (C12 to C14, Z18).
 # PARTS chooses among the functions below; `all` adds the rarer ones.
-# needs: tools
+# needs: more time; quicker: swap/refusals.sh and test_start_table.c
 # shellcheck disable=SC2119 # stop often takes no argument
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
