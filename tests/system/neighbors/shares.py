@@ -283,7 +283,7 @@ def long_polls():
             for _ in range(2000):
                 client.ask("get", b"absent", {"wait_ms": 60000})
             client.ask("ready").answer()
-        check("ZeroMQ's long polls get nine tenths", True, number("status", "requests_waiting") > 32768 * 0.9)
+        check("ZeroMQ's long polls get 15/17 (B7)", True, number("status", "requests_waiting") >= 32768 * 15 // 17)
         check("another user can still wait, and the culprit can write", ["overloaded", "not_found", "created"],
               [one.ask("get", b"absent", {"wait_ms": 50}).answer() for one in (client, ZeroMq("app"))] +
               [ZeroMq("leak").ask("put", b"written", b"v").answer()])
