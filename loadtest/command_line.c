@@ -478,6 +478,23 @@ static const char *find_grpc_conflict(const struct plan *plan)
 }
 
 /* Returns an error message if two options conflict, otherwise NULL. */
+static const char *find_protocol_conflict(const struct plan *plan)
+{
+    if (plan->has_idempotency_keys && plan->protocol != PLAN_HTTP) {
+        return "--idempotency-keys requires --protocol http";
+    }
+    if (plan->local_nodes > 0 && plan->protocol >= PLAN_ETCD) {
+        return "--local starts nodes without etcd's API";
+    }
+    if (plan->protocol != PLAN_ZEROMQ && plan->batch > 1) {
+        return "--batch requires ZeroMQ";
+    }
+    if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
+        return "--check and cas are not supported for etcd";
+    }
+    return NULL;
+}
+
 static const char *find_conflict(const struct parser *parser)
 {
     const struct plan *plan = parser->plan;
@@ -489,17 +506,9 @@ static const char *find_conflict(const struct parser *parser)
         uses_http != (parser->endpoint_protocol == PLAN_HTTP)) {
         return "the endpoints do not speak that --protocol";
     }
-    if (plan->has_idempotency_keys && plan->protocol != PLAN_HTTP) {
-        return "--idempotency-keys requires --protocol http";
-    }
-    if (plan->local_nodes > 0 && plan->protocol >= PLAN_ETCD) {
-        return "--local starts nodes without etcd's API";
-    }
-    if (uses_http && plan->batch > 1) {
-        return "--batch requires ZeroMQ";
-    }
-    if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
-        return "--check and cas are not supported for etcd";
+    const char *conflict = find_protocol_conflict(plan);
+    if (conflict != NULL) {
+        return conflict;
     }
     if (plan->faults != 0 && plan->local_nodes == 0) {
         return "--nemesis requires --local";
@@ -514,7 +523,7 @@ static const char *find_conflict(const struct parser *parser)
     if (plan->threads > plan->clients) {
         return "--threads must not exceed --clients";
     }
-    const char *conflict = find_batch_conflict(plan);
+    conflict = find_batch_conflict(plan);
     conflict = conflict != NULL ? conflict : find_grpc_conflict(plan);
     return conflict != NULL ? conflict : find_security_conflict(plan);
 }

@@ -415,14 +415,13 @@ void tokens_take_response(struct world *world,
         fail(world, node, "answer", index, "it gets a second response");
     }
     call->is_answered = true;
-    if (is_served(call, status)) {
+    const bool lacks_parent = status == CS_NO_OWNER && is_child(call->target);
+    if (is_served(call, status) || lacks_parent) {
         judge_served(world, node, index);
     } else if (status == CS_UNAUTHORIZED) {
         judge_unauthorized(world, node, index);
     } else if (status == CS_FORBIDDEN) {
         judge_forbidden(world, node, index);
-    } else if (status == CS_NO_OWNER && is_child(call->target)) {
-        judge_served(world, node, index); // its parent is not there
     } else if (!status_is_retryable(status)) {
         fail(world, node, "I24", index, status_word(status));
     }

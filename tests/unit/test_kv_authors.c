@@ -17,7 +17,7 @@
 
 enum { KEYS = 40, STEPS = 3000, VALUE_BYTES_MAX = 20000 };
 
-static const struct history_limits HISTORY = {.bytes_max = 256 * 1024};
+static const struct history_limits HISTORY = {.bytes_max = (uint64_t)256 * 1024};
 static const char *const NAMES[] = {"", "root", "pay", "pay/ci", "web"};
 enum { USERS = sizeof NAMES / sizeof *NAMES };
 

@@ -211,7 +211,7 @@ neither_keys_nor_responses_of_one_team_take_the_last_of_the_store(void **state)
             log_capacity(STORE_BYTES);
             (void)put(pay, number);
         }
-        for (uint64_t i = 0; kv_bytes(kv) < STORE_BYTES / 16 * 15; i++) {
+        for (uint64_t i = 0; kv_bytes(kv) < (uint64_t)STORE_BYTES / 16 * 15; i++) {
             const struct operation operation = {.number = OP_PUT,
                                                 .key = view_of(&i, sizeof i),
                                                 .value = view_of(VALUE, sizeof VALUE)};
@@ -220,7 +220,7 @@ neither_keys_nor_responses_of_one_team_take_the_last_of_the_store(void **state)
         do {
             log_capacity(STORE_BYTES);
         } while (put(pay, number++) != CS_OVERLOADED);
-        assert_true(kv_bytes(kv) < STORE_BYTES / 32 * 31);
+        assert_true(kv_bytes(kv) < (uint64_t)STORE_BYTES / 32 * 31);
         assert_true(fill(web) > 50);
     }
 }
@@ -296,7 +296,7 @@ static void put_and_compare(void)
         assert_true(response.is_replay && response.revision == first->revision);
         assert_int_equal(kv_revision(kv), revision);
     } else if (status == CS_OVERLOADED) {
-        assert_true(kv_idempotency_bytes(kv) > MODEL_CAPACITY_BYTES / 4 * 3);
+        assert_true(kv_idempotency_bytes(kv) > (uint64_t)MODEL_CAPACITY_BYTES / 4 * 3);
         assert_int_equal(kv_revision(kv), revision);
     } else {
         assert_int_equal(kv_revision(kv), revision + 1);

@@ -98,7 +98,8 @@ static void the_leader_logs_a_capacity_that_all_nodes_keep_to(void **state)
 {
     (void)state;
     const uint32_t first = 0;
-    secure.nodes->node[secure.leader].replica->settings.responses_limit_bytes = 32 * 1024;
+    secure.nodes->node[secure.leader].replica->settings.responses_limit_bytes =
+        (uint64_t)32 * 1024;
     enum cs_status status = CS_OK;
     for (uint32_t i = 0; status != CS_OVERLOADED; i++) {
         const uint64_t ticket =

@@ -360,6 +360,19 @@ static bool check_long(const struct remote *remote)
     return other == NULL;
 }
 
+static struct table table_for(const struct remote *remote,
+                              const struct list_output *listing)
+{
+    if (listing->is_long) {
+        return table_of(listing->has_values ? "KEY\tTTL\tREVISION\t!USER\t~VALUE"
+                                            : "KEY\tTTL\tREVISION\t!USER");
+    }
+    // The last group comes after the last page, and must not shift the columns.
+    return remote->shows_sizes && !remote->is_json
+               ? table_of(">    SIZE\t>    KEYS\tNAME")
+               : (struct table){0};
+}
+
 int cli_run_list(struct remote *remote)
 {
     const bool is_long =
@@ -393,13 +406,7 @@ int cli_run_list(struct remote *remote)
                                   .has_users =
                                       remote->flags[OPTION_USERS] || terminal_is(stdout),
                                   .has_values = !scan.is_keys_only};
-    if (is_long) {
-        listing.table = table_of(listing.has_values ? "KEY\tTTL\tREVISION\t!USER\t~VALUE"
-                                                    : "KEY\tTTL\tREVISION\t!USER");
-    } else if (remote->shows_sizes && !remote->is_json) {
-        // The last group comes after the last page, and must not shift the columns.
-        listing.table = table_of(">    SIZE\t>    KEYS\tNAME");
-    }
+    listing.table = table_for(remote, &listing);
     return print_keys(remote, &scan, &listing);
 }
 
