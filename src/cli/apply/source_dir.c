@@ -15,7 +15,8 @@
 
 #define GIT_NAME ".git" // a directory, or a file in a submodule or a worktree
 
-enum { TOKEN_SECRET_END = sizeof "cs1_" - 1 + 2 * CREDENTIAL_BYTES }; // in its text
+// In a token's text. The server's key follows, which may be replaced by zeros.
+enum { TOKEN_SECRET_END = sizeof "cs1_" - 1 + (size_t)2 * CREDENTIAL_BYTES };
 
 struct reading {
     const struct source_dir *dir;
