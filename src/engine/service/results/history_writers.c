@@ -26,8 +26,16 @@ void history_writers_sample(struct history_writers *writers,
 {
     const uint64_t interval =
         larger(history->limits.bytes_max / HISTORY_WRITERS_SAMPLES, 1);
+    const uint64_t new_bytes = history->appended_bytes - writers->appended_bytes;
+    if (new_bytes < interval - smaller(writers->unsampled_bytes, interval)) {
+        writers->unsampled_bytes += new_bytes; // most turns need to read no record
+        writers->position = history->end;
+    }
     const uint64_t first = larger(writers->position, history->first);
     writers->position = smaller(history->end, first + TURN_RECORDS_MAX);
+    if (writers->position == history->end) {
+        writers->appended_bytes = history->appended_bytes;
+    }
     for (uint64_t position = first; position < writers->position; position++) {
         const struct history_record change = history_read_old(history, position);
         writers->unsampled_bytes +=

@@ -18,8 +18,9 @@ enum { HISTORY_WRITERS_SAMPLES = 50 }; // in a full history
 
 struct history;
 
-struct history_writers { // begins zeroed
-    uint64_t position;   // of the next record
+struct history_writers {     // begins zeroed
+    uint64_t position;       // of the next record
+    uint64_t appended_bytes; // the history's, when that was last its end
     uint64_t unsampled_bytes;
     uint64_t sample_count;
     char names[HISTORY_WRITERS_SAMPLES]
