@@ -104,7 +104,7 @@ waits() {
     is '... once, and then succeeds' '0 1' "$? $(grep -c waiting out)"
     unset 'helpers[-1]'
 }
-consens put deploy $'db1\e[2J' --quiet
+consens put deploy $'db1\e[2J' --ttl 1h --quiet
 is 'lock does not mention its wait in a pipe' 'consens lock: deploy is held by db1?[2J' \
     "$(consens lock deploy --wait 700ms -- true 2>&1)"
 is 'nor does get' 0 "$(consens get late --wait 700ms 2>&1 | grep -c 'waiting up')"
