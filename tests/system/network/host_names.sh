@@ -55,7 +55,7 @@ works "$consens" snapshot save native.snapshot --endpoints https://kv.test:445 -
 works "$consens" ready --endpoints http://kv.test:82
 works "$consens" top --endpoints http://kv.test:82
 works "$consens" snapshot save etcd.snapshot --endpoints https://kv.test:444 --cacert kv.pem
-like 'the proxy refuses another name' 'status 403' "$("$consens" ready --endpoints http://other.test 2>&1)"
+like 'the proxy refuses another name' 'a proxy refuses.*HTTP 403' "$("$consens" ready --endpoints http://other.test 2>&1)"
 for command in 'get key' status top 'snapshot save none'; do
     # shellcheck disable=SC2086 # a command with its arguments
     "$consens" $command --timeout 1s --endpoints http://kv.test:83 &>>node-commands.log
