@@ -17,13 +17,6 @@ static_assert(sizeof(struct author) <= HEAD_BYTES, "the accounted size covers it
 
 KEY_TREE_DEFINE(author_tree, author, author_name);
 
-/* The part of a token's name before the first slash, or all of it. */
-static struct cs_view parent_of(struct cs_view name)
-{
-    const uint8_t *slash = memchr(name.data, '/', name.bytes);
-    return slash == NULL ? name : view_of(name.data, (size_t)(slash - name.data));
-}
-
 static uint64_t digest_of(struct cs_view name, bool is_child)
 {
     return digest_64(name.data, name.bytes, is_child);
@@ -53,8 +46,8 @@ struct author *authors_take(struct authors *authors, struct cs_view name, bool i
     if (!is_child) {
         return find_or_add(authors, &authors->teams, name);
     }
-    const struct cs_view parent = parent_of(name);
-    if (parent.bytes == 0 || parent.bytes == name.bytes) {
+    const struct cs_view parent = user_parent_name(name);
+    if (parent.bytes == 0) {
         return NULL;
     }
     struct author *child = find_or_add(authors, &authors->children, name);
@@ -173,7 +166,8 @@ struct cs_view kv_author_of(const struct kv *kv, const struct command *command)
 /* Only tokens have children. */
 static struct cs_view team_of(struct cs_view name, const struct command *command)
 {
-    return name.bytes > 0 && command->generation == 0 ? parent_of(name) : name;
+    const struct cs_view parent = user_parent_name(name);
+    return parent.bytes > 0 && command->generation == 0 ? parent : name;
 }
 
 struct cs_view kv_team_of(const struct kv *kv, const struct command *command)
