@@ -240,7 +240,7 @@ struct consens_item {
     // exist, or the change is part of a resync.
     const struct consens_item *previous;
     uint64_t lease; // of etcd's API, in the results of a txn; 0: none, or not reported
-    // With consens_request_set_users(): who wrote or deleted the key. NULL: nobody, or unknown.
+    // With consens_request_set_users(): the author of the change. NULL: nobody, or unknown.
     const char *user;
 };
 
@@ -312,7 +312,7 @@ struct consens_answer {
     uint64_t time_s;   // get, head of the past: Unix time of the change; 0: not recorded
     uint64_t cluster;  // identifies the cluster of a result; 0: not known
     uint64_t grace_ms; // for `consens lock`: how long a lock's last holder may still run
-    const char *user;  // get, head: who wrote the key last; NULL: unknown
+    const char *user;  // get, head: the key's last writer; NULL: unknown
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */

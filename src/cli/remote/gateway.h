@@ -1,5 +1,5 @@
 /*
- * gateway.h - what a command needs to send its credential to a URL, which may be a proxy's: the CAs
+ * gateway.h - prepares a command to send its credential to a URL, which may be a proxy's: the CAs
  * that it trusts, the header fields, and the words for a proxy's refusal.
  *
  *   trusted      the CA file, and the CA of the secret. The system's CAs too, except beside a CA

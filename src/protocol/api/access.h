@@ -86,7 +86,7 @@ struct grant {
     bool may_write;        // includes reading
 };
 
-enum user_term {     // what a request can give, and token_set can change
+enum user_term {     // the terms that a request gives and token_set changes
     USER_RIGHTS = 1, // the grants, monitor and admin
     USER_TTL = 2,
     USER_DELEGATE = 4,

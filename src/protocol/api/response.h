@@ -29,7 +29,7 @@ struct key_result {
         ttl_left_ms; // until it, its owner or its lease expires, at least 1; 0: never
     struct cs_view owner;
     uint64_t lease;
-    struct cs_view user; // who wrote it last; empty: unknown, or in a transaction
+    struct cs_view user; // its last writer; empty: unknown, or in a transaction
 
     // Of a list in a transaction, and of a write with OPERATION_PREV_ITEM: packed items
     struct cs_view items;
@@ -146,7 +146,7 @@ struct response_item {
     // These are set only on request: protocol.md promises items without them.
     uint64_t lease;
     uint64_t omitted_bytes;  // the size of a value that is left out (SCAN_OMITS_VALUES)
-    struct cs_view user;     // who wrote or deleted it; empty: unknown
+    struct cs_view user;     // the author of the change; empty: unknown
     struct cs_view previous; // of a change: the packed item before it; empty: none
 };
 

@@ -1,5 +1,5 @@
 /*
- * token_rights.h - what the user of a token may do (U1). The service asks for each request, and the
+ * token_rights.h - the rights of a token's user (U1). The service asks for each request, and the
  * state machine again for a user whose rights may have shrunk since (U20).
  *
  * Thread: engine only.

@@ -534,7 +534,8 @@ void idempotency_store(struct idempotency *table,
         [WORD_VERSION] = response->result.version,
         [WORD_KEY] = command->user << 8 | command->once.bytes,
     };
-    struct cs_buffer rest = {0}; // what follows the key, unless that is just the results
+    struct cs_buffer rest = {
+        0}; // the bytes after the key, unless they are just the results
     struct cs_view results = response->results;
     if (results.bytes > LIMIT_ONCE_VALUE_BYTES) {
         leave_out_values(results, &rest);
