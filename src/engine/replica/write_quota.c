@@ -134,12 +134,11 @@ static enum cs_status check_growth(struct replica *replica, const struct command
         has_too_many_responses(replica, command, bytes, limit.bytes_max)) {
         return CS_MEMORY_FULL;
     }
-    if (more.bytes == 0) {
-        return CS_OK; // renewals and overwrites need no second walk of their keys
+    if (more.bytes > 0) { // renewals and overwrites need no second walk of their keys
+        // Writes in flight may have counted on the same deletions, so their growth comes off first.
+        more.bytes = minus(more.bytes, minus(kv_freed_bytes(kv, command),
+                                             store_shares_pending_of(shares, more.team)));
     }
-    // Writes in flight may have counted on the same deletions, so their growth comes off first.
-    more.bytes = minus(more.bytes, minus(kv_freed_bytes(kv, command),
-                                         store_shares_pending_of(shares, more.team)));
     if (more.bytes == 0) {
         return CS_OK;
     }
