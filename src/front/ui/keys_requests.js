@@ -2,7 +2,7 @@
 // A proxy may merge slashes, resolve dots and decode escapes, so a key travels only in a body or in hexadecimal.
 
 import { ApiError, json, send } from './api.js';
-import { fromJson, hex, percentDecode, toJson, toText } from './bytes.js';
+import { display, fromJson, hex, percentDecode, toJson, toText } from './bytes.js';
 import { durationText } from './format.js';
 
 /** @typedef {import('./api.js').ApiRequest} ApiRequest */
@@ -18,6 +18,7 @@ import { durationText } from './format.js';
  * @property {number | null} ttlMs
  * @property {number | null} expiresAt on the clock of performance.now(); also set by an owner's TTL or an etcd lease
  * @property {Uint8Array | null} owner
+ * @property {string | null} user who wrote it, ready to be shown; null if that is not known
  */
 
 /**
@@ -28,6 +29,7 @@ import { durationText } from './format.js';
  * @property {number} [version]
  * @property {number} [ttl_ms]
  * @property {JsonBytes} [owner]
+ * @property {JsonBytes} [user] who wrote or deleted it; userOf() makes it a string or null
  * @property {string} [reason] why the key was removed
  */
 
@@ -40,6 +42,11 @@ import { durationText } from './format.js';
 
 const OWNED_KEYS_SHOWN = 20;
 const EXPORT_PAGE_KEYS = 10_000;
+
+/** @param {{user?: JsonBytes}} listed */
+export function userOf({ user }) {
+  return user ? display(fromJson(user)) : null;
+}
 
 /** @param {Uint8Array} bytes */
 function toHex(bytes) {
@@ -215,6 +222,7 @@ function itemOfHeaders(key, value, headers) {
   const ttl = headers.get('Consens-TTL-Ms');
   const left = headers.get('Consens-TTL-Left-Ms');
   const owner = headers.get('Consens-Owner');
+  const user = headers.get('Consens-User');
   return {
     key,
     value,
@@ -224,6 +232,7 @@ function itemOfHeaders(key, value, headers) {
     ttlMs: ttl === null ? null : Number(ttl),
     expiresAt: left === null ? null : performance.now() + Number(left),
     owner: owner === null ? null : percentDecode(owner),
+    user: user === null ? null : display(percentDecode(user)),
   };
 }
 
