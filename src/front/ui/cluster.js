@@ -1,13 +1,13 @@
-// The cluster view: health, nodes, warnings and plots.
+// The cluster view: health, warnings and nodes, above the plots.
 
 import { findCandidates, openBackup, openHandOver, openMemberChange } from './admin.js';
 import { explain } from './api.js';
 import { visible } from './bytes.js';
-import { fill, h, icon, notice, patch, segmented } from './dom.js';
-import { formatBytes, formatCount, formatDuration, formatRounded, plural, formatTime } from './format.js';
+import { fill, h, icon, notice, patch } from './dom.js';
+import { formatBytes, formatCount, formatDuration, plural, formatTime } from './format.js';
 import { openJoin } from './join.js';
-import { HISTORY_MS, monitor, pageOf } from './monitor.js';
-import { createPlot } from './plot.js';
+import { monitor, pageOf } from './monitor.js';
+import { createActivity } from './plots.js';
 
 /** @typedef {import('./monitor.js').Status} Status */
 /** @typedef {import('./monitor.js').Member} Member */
@@ -32,34 +32,6 @@ const WITHOUT_VOTE = {
   learner: ['Learner', 'warning'],
   replica: ['Replica', 'neutral'],
 };
-
-/** @type {import('./plot.js').PlotSpec[]} */
-const PLOTS = [
-  {
-    title: 'Requests', note: () => 'per second', format: formatRounded, least: 10,
-    series: [['reads', 'Reads'], ['writes', 'Writes'], ['transactions', 'Transactions']],
-  },
-  {
-    title: 'Latency', note: () => 'of reads and writes', format: formatDuration, least: 1, idle: 'No reads or writes',
-    series: [['latency50', 'Median'], ['latency99', '99th percentile']],
-  },
-  {
-    title: 'Sync time', note: () => 'of one log block', format: formatDuration, least: 1, idle: 'No writes',
-    series: [['sync50', 'Median'], ['sync99', '99th percentile']],
-  },
-  {
-    title: 'Memory', note: () => '', format: formatBytes, least: 1 << 20, isBinary: true,
-    series: [['resident', 'Process'], ['data', 'Data']],
-  },
-  {
-    title: 'Disk', format: formatBytes, least: 1 << 20, isBinary: true,
-    note: (latest) => (typeof latest?.free === 'number' ? `${formatBytes(latest.free)} free` : ''),
-    series: [['log', 'Log'], ['snapshot', 'Snapshot']],
-  },
-];
-
-const SPANS = [60_000, 5 * 60_000, HISTORY_MS].map((value) => ({ value, content: `${value / 60_000} min` }));
-let spanMs = SPANS[0].value;
 
 /**
  * @template T
@@ -175,15 +147,14 @@ export function mount(root, { rights }) {
   const figures = h('dl', { class: 'totals number live' });
   const warnings = h('section', { class: 'warnings live', 'aria-label': 'Warnings' });
   const nodes = h('ul', { class: 'nodes live' });
-  const plotsTitle = h('h2', { class: 'spacer' });
-  const plots = PLOTS.map(createPlot);
+  const activity = createActivity();
   const handOver = actionButton('swap', 'Hand over leadership', openHandOver);
   const add = actionButton('plus', 'Add member', openJoin);
   const change = actionButton('edit', 'Change members', openMemberChange);
   const backup = actionButton('download', 'Download backup', openBackup);
 
   function render() {
-    const { status, members, points, isStale } = monitor;
+    const { status, members, isStale } = monitor;
     patch(health, ...headline(status));
     patch(figures, ...totals(status));
     const texts = [...(status?.warnings ?? []), ...(status?.findings ?? [])];
@@ -191,18 +162,13 @@ export function mount(root, { rights }) {
     warnings.hidden = texts.length === 0;
     // A starting node reports no members, and those from before its restart are stale.
     patch(nodes, ...(status?.quorum === undefined ? [] : members.map(nodeCard)));
-    patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` on ${visible(status.node)}`));
-    for (const plot of plots) plot.draw(points, performance.now(), spanMs);
+    activity.render();
     handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));
     add.setAttribute('aria-disabled', String(isStale || !status?.leader));
     change.setAttribute('aria-disabled', String(isStale || !status?.leader || members.length < 2));
     backup.setAttribute('aria-disabled', String(isStale));
   }
 
-  const spans = segmented('Time span', SPANS, spanMs, (value) => {
-    spanMs = value;
-    render();
-  });
   fill(root,
     h('div', { class: 'cluster' },
       h('section', { class: 'card' }, health, figures),
@@ -212,9 +178,7 @@ export function mount(root, { rights }) {
           h('h2', { class: 'spacer' }, 'Nodes'),
           rights.admin && h('div', { class: 'row' }, handOver, add, change, backup)),
         nodes),
-      h('section', {},
-        h('div', { class: 'row section-head' }, plotsTitle, spans),
-        h('div', { class: 'plots live' }, ...plots.map(({ element }) => element)))));
+      activity.element));
   render();
   monitor.addEventListener('change', render);
   return () => monitor.removeEventListener('change', render);
