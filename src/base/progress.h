@@ -24,7 +24,8 @@ struct progress {
     atomic_bool is_ending; // the engine may end before it reads a new request
     // The node cannot serve etcd's clients until it has caught up, so they should use another one.
     atomic_bool is_catching_up;
-    atomic_bool is_cut_off; // from the leader, by a link (H4) or its disk (H8)
+    atomic_bool is_cut_off;       // from the leader, by a link (H4) or its disk (H8)
+    atomic_bool awaits_bootstrap; // it has no cluster, and founds none by itself (C11)
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
     atomic_bool has_accounts;   // `auth enable` is in force; it may lag by a turn

@@ -95,6 +95,7 @@ static void members_show_what_this_node_knows(void **state)
            "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":7,"
            "\"version\":\"1.0-test\",\"url\":null,\"client\":null,"
            "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\","
+           "\"failures_tolerated_if_changed\":0,"
            "\"report\":{\"release\":\"1.0-test\",\"serves\":false,"
            "\"warnings\":[],\"hears\":[],\"clock_offset_ms\":0,"
            "\"problems\":null}},"

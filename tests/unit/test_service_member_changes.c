@@ -7,6 +7,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -104,6 +105,31 @@ static void a_replica_serves_and_counts_in_no_quorum(void **state)
     nodes_run(nodes, 2500);
     expect(order(1, OP_MEMBER_PROMOTE, "n2"), CS_NO_QUORUM,
            "1 of 1 voters cannot be reached from n2 (no response from n3)");
+}
+
+static void expect_if_changed(uint32_t seat, const char *name, char count)
+{
+    static const char FIELD[] = "\"failures_tolerated_if_changed\":";
+    char start[32];
+    (void)snprintf(start, sizeof start, "{\"name\":\"%s\"", name);
+    const char *member = strstr(expect_page(seat, OP_MEMBERS, start), start);
+    assert_int_equal(strstr(member, FIELD)[strlen(FIELD)], count);
+}
+
+static void the_members_say_how_many_failures_a_change_leaves(void **state)
+{
+    (void)state;
+    expect_page(1, OP_STATUS, "\"failures_tolerated\":1");
+    expect_if_changed(1, "n3", '0');
+    expect(order(0, OP_MEMBER_DEMOTE, "n3"), CS_OK, "n3 is a replica");
+    nodes_run(nodes, 1500);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect_if_changed(seat, "n2", '0');
+        expect_if_changed(seat, "n3", '1');
+    }
+    nodes_kill(nodes, 2);
+    nodes_run(nodes, 1500);
+    expect_if_changed(1, "n3", '0');
 }
 
 static void a_removed_leader_responds_and_leaves_a_gap(void **state)
@@ -208,6 +234,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
     const struct CMUnitTest tests[] = {
         TEST(a_replica_serves_and_counts_in_no_quorum),
+        TEST(the_members_say_how_many_failures_a_change_leaves),
         TEST(a_removed_leader_responds_and_leaves_a_gap),
         TEST(a_working_voter_stays_while_another_is_down),
         TEST(a_new_node_is_not_ready_before_it_votes),

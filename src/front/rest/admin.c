@@ -92,7 +92,12 @@ bool admin_serve_live(struct exchange *exchange)
                   own->client_secure[0] != '\0' ? own->client_secure : NULL);
     put_advertised(&json, &exchange->shared->settings->own_written,
                    transport_is_https(settings));
-    put_tags(&json, exchange->shared->progress);
+    const struct progress *progress = exchange->shared->progress;
+    put_tags(&json, progress);
+    // No token exists yet, so the web page cannot learn this from the status.
+    if (progress != NULL && atomic_load(&progress->awaits_bootstrap)) {
+        json_put_bool(&json, "awaits_bootstrap", true);
+    }
     return serve_close_json(exchange, &json);
 }
 

@@ -546,6 +546,13 @@ static void fail_poll_set(struct engine *engine)
     engine->exit_code = ENGINE_EXIT_OS_ERROR;
 }
 
+/* A node with a cluster has that warning, too, while an order to recover waits. */
+static bool awaits_bootstrap(const struct engine *engine)
+{
+    return engine->starting->warnings[WARNING_OF_BOOTSTRAP].text[0] != '\0' &&
+           replica_view(engine->replica)->role == PAXOS_FORMING;
+}
+
 int engine_run(struct engine *engine)
 {
     struct stop stop = {0};
@@ -581,6 +588,8 @@ int engine_run(struct engine *engine)
             atomic_store_explicit(&engine->progress->is_cut_off,
                                   replica_is_cut_off(engine->replica),
                                   memory_order_relaxed);
+            atomic_store_explicit(&engine->progress->awaits_bootstrap,
+                                  awaits_bootstrap(engine), memory_order_relaxed);
             readiness_watch(engine);
         }
     }

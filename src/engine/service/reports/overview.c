@@ -45,14 +45,17 @@ static bool can_elect(uint32_t voters, uint32_t quorum, const uint32_t *cuts)
 
 /*
  * How many more voters can fail: one less than the smallest set whose loss may end all writes (H6).
- * With failed links it matters which ones fail, so every set is tried.
+ * With failed links it matters which ones fail, so every set is tried. The members of `changed`
+ * count as if they had lost their vote, or gained one.
  */
-static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unready)
+static uint32_t
+count_tolerated(const struct peer_reports *reports, uint32_t unready, uint32_t changed)
 {
     const struct paxos_view *view = replica_view(reports->replica);
-    uint32_t quorum = paxos_quorum_accept(mask_count(view->voters));
-    uint32_t sound =
-        view->voter_mask & paxos_fit_members(replica_core(reports->replica)) & ~unready;
+    uint32_t voters = view->voters ^ changed;
+    uint32_t quorum = paxos_quorum_accept(mask_count(voters));
+    uint32_t sound = (view->voter_mask | changed) & voters & ~unready &
+                     paxos_fit_members(replica_core(reports->replica));
     uint32_t current = peer_reports_find_current(reports);
     // After a break in contact, this node needs seconds to see that a peer's log stands still.
     MEMBER_SET_FOREACH(member, current)
@@ -119,7 +122,7 @@ void overview_take(const struct peer_reports *reports,
     const struct replica *replica = reports->replica;
     uint32_t own = replica_settings_of(replica)->core.member_index;
     uint32_t heard = member_set_of_members(replica) & ~member_set_of_unheard(replica);
-    *out = (struct overview){.replica = replica, .known = 1u << own};
+    *out = (struct overview){.replica = replica, .source = reports, .known = 1u << own};
     out->reports[own] = peer_reports_describe(reports, warnings);
     out->unready = (uint32_t)(out->reports[own].obstacle[0] != '\0') << own;
     uint32_t current = peer_reports_find_current(reports);
@@ -149,7 +152,7 @@ void overview_take(const struct peer_reports *reports,
     out->knows_backup = reports->backup_id != 0 && (current & out->unknown) == 0;
     out->backup_age_ms = out->reports[own].backup_age_ms;
     out->backups_count = reports->backups_count;
-    out->tolerated = count_tolerated(reports, out->unready);
+    out->tolerated = count_tolerated(reports, out->unready, 0);
     // A peer without a report may be secure, too, unless this node has no secret.
     uint32_t guarded = reports->settings->security == SERVICE_OPEN ? current : UINT32_MAX;
     find_lasting_cuts(reports, has_credential ? 0 : guarded & ~out->known, out);
@@ -434,6 +437,8 @@ void overview_write_member(const struct overview *overview,
                            struct json *json)
 {
     const struct node_report *report = &overview->reports[member];
+    json_put_u64(json, "failures_tolerated_if_changed",
+                 count_tolerated(overview->source, overview->unready, 1u << member));
     if (!mask_has(overview->known, member)) {
         json_put_null(json, "report");
         return;

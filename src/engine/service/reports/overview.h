@@ -15,6 +15,7 @@ enum { OVERVIEW_CLOCK_MS = 1000 }; // clocks that differ by more are out of sync
 
 struct overview { // the masks and arrays go by member index, and include this node
     const struct replica *replica;
+    const struct peer_reports *source;
     uint32_t known;   // the members whose report the caller sees
     uint32_t unknown; // the other members that are heard
     uint32_t hidden;  // those of them whose report needs a credential

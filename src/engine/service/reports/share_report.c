@@ -59,11 +59,16 @@ static struct ranking list_teams(const struct kv *kv)
     return ranking;
 }
 
-void share_report_write_status(const struct kv *kv, struct json *json)
+void share_report_write_status(const struct replica *replica, struct json *json)
 {
-    const struct ranking ranking = list_teams(kv);
+    const struct ranking ranking = list_teams(replica_state(replica));
+    const uint64_t bytes_max = replica_state_limit(replica).bytes_max;
     if (ranking.count == 0) {
         return;
+    }
+    if (replica_shares(replica)->is_shared && bytes_max != UINT64_MAX) {
+        json_put_u64(json, "reserve_bytes",
+                     bytes_max - store_shares_reserve_start(bytes_max));
     }
     json_open_array(json, "shares");
     for (const struct listed *row = ranking.rows; row < ranking.rows + ranking.count;

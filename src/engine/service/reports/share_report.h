@@ -13,7 +13,7 @@
 #include "engine/replica/inspect.h"
 
 /* These write nothing if no team has keys. */
-void share_report_write_status(const struct kv *kv, struct json *json);
+void share_report_write_status(const struct replica *replica, struct json *json);
 void share_report_write_metrics(const struct kv *kv, struct cs_buffer *out);
 /* Appends a sentence about the team that holds most, and the one that has filled the store. */
 void share_report_add_fillers(const struct replica *replica, struct error *out);

@@ -180,7 +180,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
     history_misses_write_status(facts->misses, facts->replica, &json);
     if (!facts->stats->hides_users) {
         history_misses_write_cutter(facts->misses, facts->replica, &json);
-        share_report_write_status(replica_state(facts->replica), &json);
+        share_report_write_status(facts->replica, &json);
     }
     memory_report_write_status(&json);
     write_members(facts->overview, &json);
