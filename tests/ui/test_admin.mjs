@@ -27,12 +27,12 @@ test('admin: a token is created with its rights, shown once, and revoked', async
     await button(page, 'New token').click();
     await dialog(page).getByLabel('Name').fill('../x');
     await button(page, 'Create').click();
-    await page.getByText(/A name has up to 64.*Nothing was sent/).waitFor();
+    await page.getByText(/Nothing was sent.*A name has up to 64/).waitFor();
     await dialog(page).getByLabel('Name').fill('web@shop');
     await page.getByLabel('Read', { exact: true }).fill('shared/\n\n\\xff/\n');
     await page.getByLabel('Read and write').fill('web');
     await button(page, 'Create').click();
-    await page.getByText(/does not end in.*Nothing was changed/).waitFor();
+    await page.getByText(/Nothing was changed.*does not end in/).waitFor();
     await page.getByLabel('Allow partial prefixes').check();
     await dialog(page).getByLabel('Monitor').check();
     await screenshot(page, 'token-new');

@@ -103,7 +103,7 @@ test('callers: the keyboard sets and releases a brake, also one that refuses the
         ['1', '24h1s', 'The duration is'], ['-1', '1m', 'The rate is'], ['1', '15', 'The duration is'],
     ]) {
         await submit(rate, duration);
-        await dialog.getByRole('alert').getByText(new RegExp(`^${problem}.*Nothing was sent`)).waitFor();
+        await dialog.getByRole('alert').getByText(new RegExp(`^Nothing was sent. ${problem}`)).waitFor();
     }
     assert.deepEqual(await brakesOf(node), []);
     await submit('0', '1h30m');

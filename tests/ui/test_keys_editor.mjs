@@ -149,7 +149,7 @@ test('editor: an edit outlasts Escape, Cancel, other views, a reload and a confl
     await node.must('DELETE', '/draft/k');
     await page.reload();
     await dialog(page).getByText('The key no longer exists').waitFor();
-    await confirm(page, 'Create');
+    await confirm(page, 'Create it');
     const { text: value, headers } = await node.must('GET', '/draft/k');
     assert.deepEqual([value, headers['consens-ttl-ms']], ['mine', '3600000']);
     assert.doesNotMatch(await storage(page), /mine/);

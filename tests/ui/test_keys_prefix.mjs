@@ -90,13 +90,13 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
     await button(page, label(2)).click();
     await page.getByText('Keys were added or changed').waitFor();
     await node.must('PUT', '/wiped-too/2?owner=wipe/7');
-    await button(page, label(1)).click();
+    await button(page, `${label(1)} anyway`).click();
     await page.getByText('The keys that they own have changed').waitFor();
     await dialog(page).getByText('wiped-too/2').waitFor();
     assert.equal(await count(node, 'wipe/'), PREFIX_KEYS - 2);
 
     await node.must('PUT', '/wipe/0', { body: 'a new value no longer stops it' });
-    await button(page, label(0)).click();
+    await button(page, `${label(0)} anyway`).click();
     await confirm(page, 'Close');
     assert.deepEqual([await count(node, 'wipe/'), await count(node, 'wiped-too/')], [0, 0]);
     assert.notEqual(await stored(node, 'wipe0'), null);
@@ -138,7 +138,7 @@ test('prefix: a deletion that the history cannot hold asks first', async (rig) =
         const page = await rig.open(node, `#/keys?${query}`);
         await button(page, opener).click();
         await button(dialog(page), submit).click();
-        await page.getByText(/Only a backup could bring these keys back.*has room for/).waitFor();
+        await dialog(page).filter({ hasText: /has room for.*Only a backup could bring these keys back/ }).waitFor();
         await screenshot(page, 'not-undoable');
         assert.equal(await count(node, prefix), 9);
         await confirm(page, 'Delete for good');

@@ -20,7 +20,8 @@ test('keys: any key can be created, read and deleted, also with the curl lines s
         await button(page, 'New key').click();
         await page.getByLabel('Key', { exact: true }).fill(typed);
         await area(page).fill('first');
-        await confirm(page, 'Create');
+        if (typed.endsWith('/')) await button(dialog(page), 'Create').click();
+        await confirm(page, typed.endsWith('/') ? 'Create it anyway' : 'Create');
         assert.equal(await text(node, key), 'first');
         await pane(page).getByRole('heading', { name: typed, exact: true }).waitFor();
         await page.getByRole('treeitem', { selected: true }).waitFor();
@@ -122,7 +123,7 @@ test('keys: a conflict shows both values, and only the user overwrites', async (
     await dialog(page).getByText('The keys that it owns have changed').waitFor();
     await dialog(page).getByText('race/late').waitFor();
     assert.equal(await text(node, 'race/k'), 'newer');
-    await confirm(page, 'Delete anyway');
+    await confirm(page, 'Delete with all that it owns');
     assert.equal(await stored(node, 'race/part'), null);
     await page.getByText('This key was deleted').waitFor();
     await until(() => pane(page).evaluate((element) => element.contains(document.activeElement)));

@@ -1,9 +1,9 @@
 // The dialogs that hand over leadership, change members and download a backup.
 
-import { ApiError, explain, receive, send } from './api.js';
+import { ActionDialog } from './action.js';
+import { receive, send } from './api.js';
 import { visible } from './bytes.js';
-import { curlBox } from './curl.js';
-import { fill, h, notice, openDialog, toast, update } from './dom.js';
+import { fill, h } from './dom.js';
 import { formatBytes } from './format.js';
 import { monitor } from './monitor.js';
 
@@ -12,88 +12,6 @@ const BACKUP_TIMEOUT_MS = 11 * 60_000;
 // Chunks are moved into blobs of this size, which the browser may keep on disk.
 const BLOB_BYTES = 16 << 20;
 const BLOB_URL_MS = 60_000;
-
-/**
- * @typedef {object} Action
- * @property {string} title
- * @property {string} verb the label of the button that confirms
- * @property {boolean} [isDangerous]
- * @property {import('./dom.js').Child[]} content
- * @property {() => import('./curl.js').CurlRequest} request as the content's fields stand; throws if they are invalid
- * @property {(request: import('./api.js').ApiRequest, signal: AbortSignal, progress: HTMLElement) =>
- *   Promise<string | (() => void)>} run resolves to the message of success, or to a function that shows the result
- * @property {(error: unknown) => string} consequence what a failure leaves behind
- */
-
-/**
- * Asks for confirmation, runs the action, and stays open if it fails. Closing the dialog aborts the request.
- * @param {Action} action
- */
-export function confirmAction({ title, verb, isDangerous, content, request, run, consequence }) {
-  const closed = new AbortController();
-  const curl = h('div', {});
-  const progress = h('span', { class: 'muted number spacer' });
-  const failure = h('div', { role: 'alert', hidden: true });
-  const fields = h('fieldset', { class: 'stack', oninput: showCurl, onchange: showCurl }, ...content);
-  const confirm = h('button', { class: `button primary${isDangerous ? ' danger' : ''}` }, verb);
-
-  function showCurl() {
-    try {
-      update(curl, curlBox(request()));
-    } catch {
-      // The message appears when the form is submitted.
-      fill(curl);
-    }
-    curl.hidden = !curl.firstChild;
-  }
-
-  /** @param {boolean} isBusy */
-  function setBusy(isBusy) {
-    fields.disabled = isBusy;
-    // A disabled button would lose the focus.
-    confirm.setAttribute('aria-disabled', String(isBusy));
-    fill(progress, isBusy && 'Waiting for the node…');
-  }
-
-  /** @param {SubmitEvent} event */
-  async function submit(event) {
-    event.preventDefault();
-    if (fields.disabled) return;
-    confirm.focus();
-    failure.hidden = true;
-    setBusy(true);
-    let isSent = false;
-    try {
-      const built = request();
-      isSent = true;
-      const result = await run(built, closed.signal, progress);
-      dialog.close();
-      if (typeof result === 'string') toast(result);
-      else result();
-    } catch (error) {
-      failure.hidden = false;
-      const [cause, result] = [explain(error), isSent ? consequence(error) : 'Nothing was sent.'];
-      fill(failure, notice('error', cause, !cause.endsWith(result) && ` ${result}`));
-      setBusy(false);
-    }
-  }
-
-  const cancel = h('button', { type: 'button', class: 'button', onclick: () => dialog.close() }, 'Cancel');
-  const dialog = openDialog(title,
-    h('form', { class: 'stack', onsubmit: submit },
-      fields, curl, failure, h('div', { class: 'actions' }, progress, cancel, confirm)));
-  dialog.addEventListener('close', () => closed.abort());
-  showCurl();
-  return dialog;
-}
-
-/**
- * Whether a failed request has certainly changed nothing.
- * @param {unknown} error
- */
-export function isRefused(error) {
-  return error instanceof ApiError && error.applied === 'no';
-}
 
 /** The members that can become the leader. */
 export function findCandidates() {
@@ -104,7 +22,7 @@ export function openHandOver() {
   const candidates = findCandidates();
   if (candidates.length === 0) return;
   let target = candidates[0].name;
-  confirmAction({
+  new ActionDialog({
     title: 'Hand over leadership',
     verb: 'Hand over',
     content: [
@@ -112,11 +30,11 @@ export function openHandOver() {
       radioGroup('New leader', candidates.map(({ name }) => name), visible, (name) => (target = name)),
     ],
     request: () => ({ method: 'POST', path: `/-/leader?to=${encodeURIComponent(target)}` }),
-    run: async (request, signal) => {
-      await send(request, { signal });
+    run: async (request) => {
+      await send(request);
       return `${visible(target)} is now the leader.`;
     },
-    consequence: (error) => (isRefused(error) ? 'Nothing was changed.' : 'The leader may still change.'),
+    doubt: 'The leader may still change.',
   });
 }
 
@@ -153,7 +71,7 @@ export function openMemberChange() {
     consent.required = target === own && change.method === 'DELETE';
     guard.hidden = !consent.required;
   };
-  confirmAction({
+  new ActionDialog({
     title: 'Change members',
     verb: 'Apply',
     content: [
@@ -166,19 +84,19 @@ export function openMemberChange() {
       guard,
     ],
     request: () => ({ method: change.method, path: `/-/members/${encodeURIComponent(target)}${change.suffix}` }),
-    run: async (request, signal) => {
-      await send(request, { signal });
+    run: async (request) => {
+      await send(request);
       return `${visible(target)} ${change.result}.`;
     },
-    consequence: (error) => (isRefused(error) ? 'Nothing was changed.' : 'The change may still happen.'),
+    doubt: 'The change may still happen.',
   });
 }
 
 /**
  * Hands the file to the browser only after its last byte, so that a broken transfer leaves no file.
- * @type {Action['run']}
+ * @type {import('./action.js').Action['run']}
  */
-async function downloadBackup(request, signal, progress) {
+async function downloadBackup(request, { signal, progress }) {
   /** @type {Blob[]} */
   const blobs = [];
   /** @type {Uint8Array[]} */
@@ -205,7 +123,7 @@ async function downloadBackup(request, signal, progress) {
 
 export function openBackup() {
   const local = h('input', { type: 'checkbox' });
-  confirmAction({
+  new ActionDialog({
     title: 'Download a backup',
     verb: 'Download',
     content: [
@@ -220,6 +138,5 @@ export function openBackup() {
       after: '&& mv keys.new keys.snapshot',
     }),
     run: downloadBackup,
-    consequence: () => 'No file was saved.',
   });
 }

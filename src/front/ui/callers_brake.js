@@ -1,6 +1,7 @@
 // The dialogs that set and release a brake, as `consens brake` does.
 
-import { confirmAction, isRefused, radioGroup } from './admin.js';
+import { ActionDialog } from './action.js';
+import { radioGroup } from './admin.js';
 import { json, send } from './api.js';
 import { visible } from './bytes.js';
 import { fill, h, notice, openDialog, textField } from './dom.js';
@@ -59,23 +60,24 @@ function requestOf(order) {
  * @param {(report: Report) => void} onReport
  * @param {() => string} outcome what was done, as a sentence without its end
  * @param {string} advice about the nodes that were not reached
- * @returns {Pick<import('./admin.js').Action, 'run' | 'consequence'>}
+ * @returns {Pick<import('./action.js').Action, 'run' | 'doubt'>}
  */
 function sending(onReport, outcome, advice) {
   return {
-    run: async (request, signal) => {
-      const report = /** @type {Report} */ (json(await send(request, { signal })));
+    run: async (request) => {
+      const report = /** @type {Report} */ (json(await send(request)));
       onReport(report);
-      const done = `${outcome()} on ${listOf(report.nodes)}.`;
-      if (report.unreached.length === 0) return done;
-      return () => {
+      const message = `${outcome()} on ${listOf(report.nodes)}.`;
+      if (report.unreached.length === 0) return message;
+      const open = () => {
         const close = h('button', { type: 'button', class: 'button', onclick: () => dialog.close() }, 'Close');
-        const dialog = openDialog('Not all nodes were reached', h('p', {}, done),
+        const dialog = openDialog('Not all nodes were reached', h('p', {}, message),
           notice('warning', h('strong', {}, `No answer from ${listOf(report.unreached)}. `), advice),
           h('div', { class: 'actions' }, close));
       };
+      return { message, next: { label: 'Show the other nodes', open } };
     },
-    consequence: (error) => (isRefused(error) ? 'Nothing was changed.' : 'Some nodes may have made the change.'),
+    doubt: 'Some nodes may have made the change.',
   };
 }
 
@@ -116,7 +118,7 @@ export function openBrake(row, viewer, callers, onReport) {
   }
 
   select(target);
-  confirmAction({
+  new ActionDialog({
     title: 'Brake a caller',
     verb: 'Brake',
     content: [
@@ -138,7 +140,7 @@ export function openBrake(row, viewer, callers, onReport) {
  * @param {(report: Report) => void} onReport
  */
 export function openRelease(caller, onReport) {
-  confirmAction({
+  new ActionDialog({
     title: 'Release a brake',
     verb: 'Release',
     content: [h('p', {}, 'This ends the brake on ', h('strong', {}, visible(caller)), ' at once.')],

@@ -89,12 +89,28 @@ export function icon(name) {
 }
 
 /**
+ * Gives a focus that has lost its element to the part of the page that had it.
+ * @param {Element | null | undefined} near
+ */
+function catchFocus(near) {
+  if (document.activeElement !== document.body) return;
+  const region = near?.closest('dialog, section');
+  const heir = region?.getClientRects().length ? region : document.querySelector('main');
+  if (!(heir instanceof HTMLElement)) return;
+  if (!heir.hasAttribute('tabindex')) heir.tabIndex = -1;
+  heir.focus({ preventScroll: true });
+}
+
+/**
  * Replaces the children.
  * @param {Element} parent
  * @param {...Child} children
  */
 export function fill(parent, ...children) {
+  const hadFocus = parent.contains(document.activeElement);
   parent.replaceChildren(...present(children));
+  // The caller may know a better place.
+  if (hadFocus) queueMicrotask(() => catchFocus(parent));
 }
 
 /**
@@ -106,7 +122,7 @@ export function fill(parent, ...children) {
 export function update(parent, ...children) {
   const next = parent.cloneNode();
   fill(/** @type {Element} */ (next), ...children);
-  if (!next.isEqualNode(parent)) parent.replaceChildren(...next.childNodes);
+  if (!next.isEqualNode(parent)) fill(parent, ...next.childNodes);
 }
 
 /**
@@ -118,6 +134,7 @@ export function update(parent, ...children) {
 export function patch(parent, ...children) {
   const wanted = present(children).map((child) => (typeof child === 'string' ? new Text(child) : child));
   const existing = [...parent.childNodes];
+  if (parent.contains(document.activeElement)) queueMicrotask(() => catchFocus(parent));
   for (const surplus of existing.slice(wanted.length)) surplus.remove();
   wanted.forEach((next, index) => {
     const old = existing[index];
@@ -195,7 +212,11 @@ export function segmented(label, choices, initial, onChoice) {
  */
 export function openDialog(title, ...children) {
   const dialog = h('dialog', { 'aria-label': title }, h('h2', {}, title), ...children);
-  dialog.addEventListener('close', () => dialog.remove());
+  const region = document.activeElement?.closest('dialog, section');
+  dialog.addEventListener('close', () => {
+    dialog.remove();
+    catchFocus(region);
+  });
   document.body.append(dialog);
   dialog.showModal();
   return dialog;
@@ -207,6 +228,7 @@ export function openDialog(title, ...children) {
  */
 export function toast(text) {
   const message = h('div', { class: 'toast' }, icon('check'), text);
-  document.getElementById('toasts')?.replaceChildren(message);
+  document.querySelector('.toast')?.remove();
+  document.getElementById('toasts')?.append(message);
   setTimeout(() => message.remove(), TOAST_MS);
 }

@@ -1,16 +1,18 @@
 // Deletes all keys with a prefix, after saying how many they are, and which other keys are deleted with them.
 
+import { ActionDialog, isConflict } from './action.js';
 import { ApiError, ROOT, connection, explain, json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
 import { copyBox, quote } from './curl.js';
-import { fill, h, notice, openDialog, toast } from './dom.js';
+import { fill, h, notice, openDialog } from './dom.js';
 import { formatCount, plural } from './format.js';
-import { ownedList } from './keys_delete.js';
+import { askToForce, ownedList } from './keys_delete.js';
 import { openExport } from './keys_export.js';
 import { folderOf, idOf, keyName, rootsOf } from './keys_names.js';
 import { clearRequest, keysRequest, ownedCountsRequest, readOwned, resultsOf } from './keys_requests.js';
-import { WriteDialog } from './keys_write.js';
 
+/** @typedef {import('./action.js').Attempt} Attempt */
+/** @typedef {import('./action.js').Question} Question */
 /** @typedef {import('./keys_requests.js').Owned} Owned */
 /** @typedef {import('./keys_requests.js').Result} Result */
 /** @typedef {{revision: number, inside: Owned, outside: Owned}} Survey `outside`: other keys that those inside own */
@@ -137,29 +139,36 @@ function openUndo(prefix, revision, title) {
  * @param {Uint8Array} prefix not empty
  * @param {import('./session.js').Context} context
  */
-export function openClear(prefix, { rights, signal }) {
+export function openClear(prefix, { rights }) {
   /** @type {Survey | null} */
   let shown = null;
-  // Each of these asks only once, or a busy prefix could never be deleted. A new key always asks again.
-  let mayValuesChange = false;
-  let mayOwnedChange = false;
+  /** Whether `shown` is a later count than the first one. */
+  let isRecounted = false;
   const roots = rootsOf(rights.read);
   const life = new AbortController();
-  const keys = h('div', { class: 'value-view', role: 'status' });
+  const keys = h('div', { class: 'value-view', role: 'status' }, h('p', { class: 'muted' }, 'Counting…'));
   const consequence = h('div', { class: 'stack', role: 'status' });
   const partial = h('input', { type: 'checkbox' });
-  const write = new WriteDialog('Delete all keys with this prefix?', { request, check, onConflict, onDone }, signal);
+  const write = new ActionDialog({
+    title: 'Delete all keys with this prefix?',
+    verb: 'Delete',
+    isDangerous: true,
+    content: [keys, consequence],
+    request,
+    check,
+    run,
+    onRefused: (refusal) => (isConflict(refusal) ? onConflict() : askToForce(refusal)),
+  });
   write.dialog.addEventListener('close', () => life.abort());
-  partial.addEventListener('change', () => write.refresh());
 
   /**
-   * @param {string} idempotencyKey
-   * @param {boolean} isForced
+   * After a conflict the values may change, or a busy prefix could never be deleted. A new key always asks again.
+   * @param {Attempt} attempt
    */
-  function request(idempotencyKey, isForced) {
+  function request({ idempotencyKey, consents }) {
     if (!shown) throw new Error('The keys have not been counted.');
-    const field = mayValuesChange ? 'created' : 'revision';
-    const isPartial = partial.checked;
+    const field = consents.has('changed') ? 'created' : 'revision';
+    const [isPartial, isForced] = [partial.checked, consents.has('force')];
     return clearRequest(prefix, { field, revision: shown.revision, isPartial, isForced }, idempotencyKey);
   }
 
@@ -207,51 +216,55 @@ export function openClear(prefix, { rights, signal }) {
     }
   }
 
-  /** The condition of the request covers only the prefix, not the keys that it owns. */
-  async function check() {
-    if (mayOwnedChange || !shown) return true;
-    const before = signatureOf(shown.outside);
-    let now;
-    try {
-      now = await survey(prefix, roots, () => {}, life.signal);
-    } catch (error) {
-      write.say('error', 'Nothing was deleted: the keys could not be counted again.', explain(error));
-      return false;
-    }
-    if (signatureOf(now.outside) === before) return true;
-    mayOwnedChange = true;
-    draw(now);
-    write.say('warning', 'The keys that they own have changed.',
-      'Nothing was deleted. If you confirm again, all keys that they own by then are deleted too.');
-    return false;
+  /**
+   * @param {string} headline
+   * @param {string} text
+   * @param {string} consent
+   * @returns {Question | null}
+   */
+  function askAgain(headline, text, consent) {
+    const total = shown && plural(shown.inside.count + shown.outside.count, 'key');
+    return total ? { headline, text, answer: `Delete ${total} anyway`, consent } : null;
   }
 
-  async function onConflict() {
-    mayValuesChange = true;
-    mayOwnedChange = false;
-    await count();
-    write.say('warning', 'Keys were added or changed after they were counted.',
-      'Nothing was deleted. If you confirm again, the keys below are deleted even if their values change.');
+  function askAboutChanges() {
+    return askAgain('Delete the keys of the new count?', 'They are deleted even if their values change.', 'changed');
   }
 
   /**
-   * @param {import('./api.js').Reply} reply
-   * @param {boolean} isForced
+   * The condition of the request covers only the prefix, not the keys that it owns.
+   * @param {Attempt} attempt
    */
-  function onDone(reply, isForced) {
-    const { revision, results } = /** @type {{revision: number, results: {value?: string}[]}} */ (json(reply));
-    const owned = shown?.outside.count ? ', and the keys that they owned' : '';
-    const title = `Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`;
-    if (isForced) toast(title);
-    else openUndo(prefix, revision, title);
+  async function check({ consents }) {
+    if (consents.has('owned') || !shown) return null;
+    if (isRecounted && !consents.has('changed')) return askAboutChanges();
+    const now = await survey(prefix, roots, () => {}, life.signal);
+    if (signatureOf(now.outside) === signatureOf(shown.outside)) return null;
+    isRecounted = true;
+    draw(now);
+    return askAgain('The keys that they own have changed.',
+      'Nothing was deleted. All keys that they own when you confirm are deleted too.', 'owned');
   }
 
-  write.submit.classList.add('danger');
+  async function onConflict() {
+    isRecounted = true;
+    write.say('warning', 'Keys were added or changed after they were counted.', 'Nothing was deleted.');
+    await count();
+    return askAboutChanges();
+  }
+
+  /** @type {import('./action.js').Action['run']} */
+  async function run(sent, { consents }) {
+    const reply = await send(sent);
+    const { revision, results } = /** @type {{revision: number, results: {value?: string}[]}} */ (json(reply));
+    const owned = shown?.outside.count ? ', and the keys that they owned' : '';
+    const message = `Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`;
+    if (consents.has('force')) return message;
+    return { message, next: { label: 'Undo…', open: () => openUndo(prefix, revision, message) } };
+  }
+
   write.cancel.before(
     h('button', { type: 'button', class: 'button', onclick: () => openExport(prefix) }, 'Export first'));
-  fill(keys, h('p', { class: 'muted' }, 'Counting…'));
-  fill(write.fields, keys, consequence);
-  write.cancel.focus();
   void count();
   return write.dialog;
 }

@@ -1,14 +1,15 @@
 // Deletes a key with compare-and-swap, after saying which keys are deleted with it.
 
-import { explain } from './api.js';
+import { ActionDialog, isConflict } from './action.js';
+import { explain, send } from './api.js';
 import { fill, h, notice, toast } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { keyName, rootsOf } from './keys_names.js';
 import { deleteRequest, readKey, readOwned } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
-import { WriteDialog } from './keys_write.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
+/** @typedef {import('./action.js').Question} Question */
 
 /**
  * @param {import('./keys_requests.js').Owned} owned
@@ -21,83 +22,106 @@ export function ownedList({ keys, count }, render) {
 }
 
 /**
+ * @param {import('./api.js').ApiError} refusal
+ * @returns {Question | null}
+ */
+export function askToForce({ code }) {
+  if (code !== 'not_undoable') return null;
+  return {
+    headline: 'Only a backup could bring these keys back.', text: 'The history has no room for them.',
+    answer: 'Delete for good', consent: 'force',
+  };
+}
+
+/**
  * @param {Item} item
  * @param {import('./session.js').Context} context
  */
 export function openDelete(item, { rights, signal }) {
-  let base = item;
-  /** @type {string | null} identifies the owned keys on the screen; null if they could not be listed */
-  let shown = null;
-  let isWarned = false;
+  /** The key as it was read last. */
+  let current = item;
+  /** @type {string | null} identifies the owned keys that the dialog showed first; null if it could not list them */
+  let announced = null;
   const roots = rootsOf(rights.read);
   const values = h('div', { class: 'pair' });
   const consequence = h('div', { class: 'stack', role: 'status' });
-  const write = new WriteDialog('Delete this key?', {
-    request: (idempotencyKey, isForced) => deleteRequest(base, idempotencyKey, isForced),
+  const write = new ActionDialog({
+    title: 'Delete this key?',
+    verb: 'Delete',
+    isDangerous: true,
+    content: [h('p', {}, keyName(item.key)), values, consequence],
+    request: ({ idempotencyKey, consents }) =>
+      deleteRequest(consents.has('changed') ? current : item, idempotencyKey, consents.has('force')),
     check,
-    onConflict: async () => onConflict(await readKey(item.key, null, signal)),
-    onDone: () => toast('Key deleted'),
-  }, signal);
+    run: async (request) => {
+      await send(request);
+      return 'Key deleted';
+    },
+    onRefused: async (refusal) =>
+      (isConflict(refusal) ? onConflict(await readKey(item.key, null, signal)) : askToForce(refusal)),
+  });
 
-  async function listOwned() {
+  /** @returns {Promise<string | null>} identifies the keys that it has drawn */
+  async function drawOwned() {
     try {
       const owned = await readOwned(item.key, roots, signal);
-      shown = [owned.count, ...owned.keys].join(' ');
-      const isPartial = roots.every((root) => root.length > 0) && !base.owner;
+      const isPartial = roots.every((root) => root.length > 0) && !current.owner;
       const headline = h('strong', {}, `This also deletes the ${plural(owned.count, 'key')} that it owns:`);
       fill(consequence,
         owned.count > 0 && notice('warning', headline, ownedList(owned, keyName)),
         isPartial && h('p', { class: 'hint' }, 'If it owns keys that this token cannot read, they are deleted too.'));
+      return [owned.count, ...owned.keys].join(' ');
     } catch (error) {
-      shown = null;
       const text = 'Any keys that it owns are deleted too, but cannot be listed. ';
       fill(consequence, notice('warning', text, explain(error)));
+      return null;
     }
   }
 
-  async function showOwned() {
+  async function announceOwned() {
     write.submit.disabled = true;
     fill(consequence, h('p', { class: 'muted' }, 'Looking for keys that it owns…'));
-    await listOwned();
+    announced = await drawOwned();
     write.submit.disabled = false;
   }
 
-  /** An owner's revision does not cover its keys. It asks only once, or a busy owner could never be deleted. */
-  async function check() {
-    if (isWarned) return true;
-    const before = shown;
-    await listOwned();
-    if (shown === before) return true;
-    isWarned = true;
-    write.say('warning', `The keys that it owns ${shown === null ? 'may have' : 'have'} changed.`,
-      'Nothing was deleted. If you confirm again, all keys that it owns by then are deleted too.');
-    return false;
+  /**
+   * An owner's revision does not cover its keys. It asks only once, or a busy owner could never be deleted.
+   * @param {import('./action.js').Attempt} attempt
+   * @returns {Promise<Question | null>}
+   */
+  async function check({ consents }) {
+    if (consents.has('owned')) return null;
+    const owned = await drawOwned();
+    if (owned === announced) return null;
+    return {
+      headline: `The keys that it owns ${owned === null ? 'may have' : 'have'} changed.`,
+      text: 'Nothing was deleted. All keys that it owns when you confirm are deleted too.',
+      answer: 'Delete with all that it owns', consent: 'owned',
+    };
   }
 
-  /** @param {Item | null} current */
-  function onConflict(current) {
-    if (!current) {
+  /**
+   * @param {Item | null} found
+   * @returns {Promise<Question | null>}
+   */
+  async function onConflict(found) {
+    if (!found) {
       write.dialog.close();
       toast('The key no longer exists');
-      return;
+      return null;
     }
+    current = found;
     write.say('warning', 'The key has changed since you opened it.',
       `Nothing was deleted. It is now at revision ${current.revision}.`);
     write.dialog.classList.add('wide');
     fill(values,
-      new ValueView('Value you saw').show(base).element,
+      new ValueView('Value you saw').show(item).element,
       new ValueView('Stored value').show(current).element);
-    fill(write.submit, 'Delete anyway');
-    fill(write.cancel, 'Keep the key');
-    base = current;
-    void showOwned();
+    await announceOwned();
+    return { headline: 'Delete the stored value?', text: '', answer: 'Delete anyway', consent: 'changed' };
   }
 
-  write.submit.classList.add('danger');
-  fill(write.submit, 'Delete');
-  fill(write.fields, h('p', {}, keyName(item.key)), values, consequence);
-  write.refresh();
-  write.cancel.focus();
-  void showOwned();
+  void announceOwned();
   return write.dialog;
 }

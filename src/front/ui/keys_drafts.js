@@ -11,12 +11,11 @@ import { covers } from './session.js';
  * @typedef {object} Draft It is replaced, never changed.
  * @property {string} id
  * @property {string | null} user
- * @property {string} key as it is typed, and so are `ttl` and `owner`
- * @property {string} ttl
- * @property {string} owner
+ * @property {string} key as it is typed
+ * @property {import('./keys_lifetime.js').Lifetime} lifetime
  * @property {import('./keys_input.js').InputState} value
  * @property {boolean} isNew whether the user chooses the key
- * @property {number} revision the one that the edit replaces, or 0
+ * @property {import('./keys_editor.js').Origin} origin
  * @property {boolean} wasJson
  * @property {boolean} isSent a save has started, and may have been applied
  * @property {boolean} isOpen the user has not closed its editor
@@ -26,7 +25,7 @@ export const DRAFTS_MAX = 20;
 // Holds the largest value in base64, and leaves the token room in a browser's quota.
 const STORED_CHARACTERS_MAX = 2_400_000;
 // Several clusters can share an origin behind a proxy.
-const STORAGE_PREFIX = `consens-draft ${ROOT} `;
+const STORAGE_PREFIX = `consens-edit ${ROOT} `;
 
 /** Emits "change". */
 class Drafts extends EventTarget {

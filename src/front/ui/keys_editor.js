@@ -1,29 +1,34 @@
 // Creates, edits or restores a key with compare-and-swap. A conflict shows both values, and the user decides.
 // Each keystroke goes into a draft, which only a successful save or the user removes.
 
+import { ActionDialog, choice, isConflict, randomId } from './action.js';
+import { send } from './api.js';
 import { display, toText } from './bytes.js';
 import { fill, h, notice, openDialog, textField, toast } from './dom.js';
-import { durationText, parseDuration } from './format.js';
 import { diffView } from './keys_diff.js';
 import { DRAFTS_MAX, drafts } from './keys_drafts.js';
 import { ValueInput } from './keys_input.js';
 import { isJsonDocument } from './keys_json.js';
-import { isSame, keyAddress, keyName, parseKey } from './keys_names.js';
+import { LifetimeInput, lifetimeOf } from './keys_lifetime.js';
+import { folderOf, isSame, keyAddress, keyName, parseKey } from './keys_names.js';
 import { putRequest, readKey } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
-import { WriteDialog, randomId } from './keys_write.js';
 import { navigate } from './router.js';
 import { covers } from './session.js';
 
+/** @typedef {import('./action.js').Attempt} Attempt */
+/** @typedef {import('./action.js').Question} Question */
 /** @typedef {import('./keys_requests.js').Item} Item */
 /** @typedef {import('./keys_drafts.js').Draft} Draft */
 /** @typedef {import('./session.js').Context} Context */
+
+/** @typedef {{revision: number, lifetime: import('./keys_lifetime.js').Lifetime}} Origin revision 0 is no key */
 
 /**
  * @typedef {object} Start
  * @property {Uint8Array} key only a suggestion if there is no item, `restored` or `draft`
  * @property {Item | null} item the key as it is now
- * @property {Item} [restored] an earlier state of the key, whose value replaces that of `item`
+ * @property {Item} [restored] an earlier state of the key, whose value, TTL and owner replace those of `item`
  * @property {Draft} [draft] stands in for `item`, so that it opens while the node is away
  */
 
@@ -32,41 +37,40 @@ const NO_BYTES = new Uint8Array();
 const DIFF_DELAY_MS = 200;
 
 /**
- * @param {string} label
- * @param {() => void} onclick
+ * @param {Item | null} item
+ * @returns {Origin}
  */
-function choice(label, onclick, kind = '') {
-  return h('button', { type: 'button', class: `button small ${kind}`, onclick }, label);
+function originOf(item) {
+  return { revision: item?.revision ?? 0, lifetime: lifetimeOf(item) };
 }
 
 class Editor {
   #name = textField('Key', 'Slashes make folders. \\xff is any byte, and \\\\ a backslash.');
-  #ttl = textField('TTL', 'Optional, such as 30s, 1h30m or 7d.');
-  #owner = textField('Owner', 'Optional. The key is deleted with its owner.');
-  #lifetime = h('div', { class: 'pair' }, this.#ttl.element, this.#owner.element);
-  #kept = h('p', { class: 'hint' }, 'The key keeps its TTL and its owner. Saving restarts its own TTL.');
   #values = h('div', { class: 'pair' });
   #diff = h('div');
   #review = h('details', { class: 'review' }, h('summary', {}, 'Differences from the stored value'), this.#diff);
   #storage = h('div', { role: 'status' });
 
-  /** @type {Item | null} the state of the key that the write replaces; null also while a draft has not read it */
-  #base = null;
-  /** The revision of that state, or 0. */
-  #revision = 0;
+  /** The state of the key at which the edit began. It never changes, so no conflict is forgotten. */
+  #origin;
+  /** @type {Item | null} the key as it was read last; null also while a draft has not read it */
+  #stored = null;
+  /** Whether that differs from the origin. */
+  #hasConflict = false;
   /** @type {Draft | null} the latest draft of this editor; null while nothing is edited */
   #draft;
   #id;
   #isNew;
   #wasJson;
   #isSent;
-  #isBrokenJsonConfirmed = false;
   /** The fields of an edit that needs no draft. */
   #untouched;
+  #isAskingToClose = false;
   #diffTimer = 0;
   #start;
   #context;
   #value;
+  #lifetime;
   #write;
 
   /**
@@ -78,49 +82,41 @@ class Editor {
     const { key, item, restored, draft } = start;
     this.#start = start;
     this.#context = context;
+    this.#origin = draft?.origin ?? originOf(item);
     this.#draft = draft ?? null;
     this.#id = draft?.id ?? randomId();
     this.#isNew = draft?.isNew ?? (!item && !restored);
     this.#wasJson = draft?.wasJson ?? false;
     this.#isSent = draft?.isSent ?? false;
-    this.#value = new ValueInput(draft?.value ?? (restored ?? item)?.value ?? NO_BYTES, {
-      onInput: () => this.#onInput(),
-      key: () => this.#key(),
-      wasJson: () => this.#wasJson,
-    });
+    this.#value = new ValueInput(draft?.value ?? (restored ?? item)?.value ?? NO_BYTES,
+      { key: () => this.#key(), wasJson: () => this.#wasJson });
+    this.#lifetime = new LifetimeInput(draft?.lifetime ?? lifetimeOf(restored ?? item));
     this.#name.input.value = draft?.key ?? display(key);
-    // These apply only if the key has to be created again.
-    const { ttlMs, owner } = item ?? restored ?? {};
-    this.#ttl.input.value = draft?.ttl ?? (ttlMs ? durationText(ttlMs) : '');
-    this.#owner.input.value = draft?.owner ?? (owner ? display(owner) : '');
     this.#untouched = draft ? null : this.#fields();
+    this.#values.append(this.#value.element);
+    this.#review.open = Boolean(restored);
 
-    const title = restored ? `Restore revision ${restored.revision}` : this.#isNew ? 'New key' : 'Edit key';
-    this.#write = new WriteDialog(title, {
-      request: (idempotencyKey) => this.#request(idempotencyKey),
-      check: async () => this.#check(),
-      onConflict: async () => {
-        this.#onConflict(await readKey(this.#key(), null, context.signal), 'Nothing was written.');
-      },
-      onRefused: () => {
+    this.#write = new ActionDialog({
+      title: restored ? `Restore revision ${restored.revision}` : this.#isNew ? 'New key' : 'Edit key',
+      verb: restored ? 'Restore' : this.#isNew ? 'Create' : 'Save',
+      content: [
+        this.#isNew ? this.#name.element : h('p', {}, keyName(key)),
+        this.#values, this.#storage, this.#review, this.#lifetime.element,
+      ],
+      request: (attempt) => this.#request(attempt),
+      check: (attempt) => this.#check(attempt),
+      run: (request) => this.#save(request, onSaved),
+      onRefused: async (refusal) => {
         this.#isSent = draft?.isSent ?? false;
         this.#amendDraft({ isSent: this.#isSent });
-      },
-      onApplied: () => this.#forget(),
-      onDone: () => {
-        onSaved?.();
-        toast(restored ? 'Value restored' : this.#revision > 0 ? 'Key saved' : 'Key created');
-        if (this.#isNew) navigate(keyAddress(this.#key()));
+        if (!isConflict(refusal)) return null;
+        return this.#onConflict(await readKey(this.#key(), null, context.signal), 'Nothing was written.');
       },
       mayClose: (cause) => this.#mayClose(cause),
-    }, context.signal);
+    });
     this.dialog = this.#write.dialog;
     this.dialog.classList.add('wide');
-    fill(this.#write.fields, this.#isNew ? this.#name.element : h('p', {}, keyName(key)),
-      this.#values, this.#storage, this.#review, this.#lifetime, this.#kept);
-    this.#review.open = Boolean(restored);
-    this.#revision = draft?.revision ?? item?.revision ?? 0;
-    this.#rebase(item, false);
+    this.#showStored(item, false);
     this.#listen();
     if (this.#isNew && !draft) {
       this.#name.input.focus();
@@ -134,21 +130,19 @@ class Editor {
   #listen() {
     // A conflict concerns one key only.
     this.#name.input.addEventListener('input', () => {
-      if (this.#revision === 0) return;
+      if (!this.#hasConflict) return;
       this.#write.say('info', 'You have changed the key.', 'It is created only if it does not exist.');
-      this.#revision = 0;
       this.#wasJson = false;
-      this.#rebase(null, false);
+      this.#showStored(null, false);
     });
-    for (const { input } of [this.#name, this.#ttl, this.#owner]) {
-      input.addEventListener('input', () => this.#onInput());
-    }
+    this.dialog.addEventListener('input', () => this.#onInput());
     this.#value.area.addEventListener('keydown', (event) => {
       if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) this.#write.submit.click();
     });
     this.#review.addEventListener('toggle', () => this.#drawDiff());
     this.dialog.addEventListener('close', () => {
-      if (this.#amendDraft({ isOpen: this.#context.signal.aborted })) toast('Your edit is kept in this tab');
+      const isKept = this.#amendDraft({ isOpen: this.#context.signal.aborted });
+      if (isKept && !this.#isSent) toast('Your edit is kept in this tab');
     });
   }
 
@@ -157,11 +151,11 @@ class Editor {
   }
 
   #fields() {
-    return JSON.stringify([this.#name, this.#ttl, this.#owner].map(({ input }) => input.value));
+    return JSON.stringify([this.#name.input.value, this.#lifetime.state()]);
   }
 
-  /** @param {string} idempotencyKey */
-  #request(idempotencyKey) {
+  /** @param {Attempt} attempt */
+  #request({ idempotencyKey, consents }) {
     const key = this.#key();
     const { write } = this.#context.rights;
     if (key.length === 0 || key.length > KEY_BYTES_MAX) throw new Error('A key has 1 to 8,192 bytes.');
@@ -169,23 +163,62 @@ class Editor {
     if (!covers(write, key)) {
       throw new Error(`This token may write only keys that start with ${write.map(display).join(' or ')}`);
     }
-    const ttlText = this.#lifetime.hidden ? '' : this.#ttl.input.value.trim();
-    const ownerText = this.#lifetime.hidden ? '' : this.#owner.input.value;
-    if (ttlText && !parseDuration(ttlText)) throw new Error('A TTL needs units, as in 500ms, 1.5s, 1h30m or 7d.');
-    return putRequest({
-      key,
-      value: this.#value.bytes(),
-      revision: this.#revision,
-      ttlMs: parseDuration(ttlText) || null,
-      owner: ownerText ? parseKey(ownerText) : null,
-    }, idempotencyKey);
+    // A renewal can change the TTL without a new revision, so the latest reading counts.
+    const replacesStored = this.#hasConflict ? consents.has('overwrite') : this.#stored !== null;
+    const { revision, lifetime } = replacesStored ? originOf(this.#stored) : this.#origin;
+    const isKept = revision > 0 && this.#lifetime.changesFrom(lifetime).length === 0;
+    const value = this.#value.bytes();
+    return putRequest({ key, value, revision, lifetime: isKept ? null : this.#lifetime.read() }, idempotencyKey);
+  }
+
+  /**
+   * @param {Attempt} attempt
+   * @returns {Question | null}
+   */
+  #check({ consents }) {
+    const key = this.#key();
+    if (this.#hasConflict && !consents.has('overwrite')) return this.#askToOverwrite();
+    if (this.#isNew && !this.#hasConflict && isSame(folderOf(key), key) && !consents.has('folder')) {
+      return {
+        headline: 'Create a key whose name ends in a slash?',
+        text: 'A folder needs no key of its own: it appears with the first key in it.',
+        answer: 'Create it anyway', consent: 'folder',
+      };
+    }
+    const isKnownBroken = (this.#origin.revision > 0 || this.#stored !== null) && !this.#wasJson;
+    if (!this.#value.jsonProblem() || isKnownBroken || consents.has('broken')) return null;
+    return {
+      headline: 'Save a value that is not valid JSON?', text: 'Programs that read this key may fail.',
+      answer: 'Save anyway', consent: 'broken', others: [choice('Go to the error', () => this.#value.showJsonError())],
+    };
+  }
+
+  /** @returns {Question} */
+  #askToOverwrite() {
+    const question = { text: '', consent: 'overwrite' };
+    if (!this.#stored) return { ...question, headline: 'Create the key again?', answer: 'Create it' };
+    const keep = choice('Keep the stored value', () => this.#write.cancel.click());
+    return { ...question, headline: 'Replace the stored value?', answer: 'Overwrite with mine', others: [keep] };
+  }
+
+  /**
+   * @param {import('./api.js').ApiRequest} request
+   * @param {() => void} [onSaved]
+   */
+  async #save(request, onSaved) {
+    this.#isSent = true;
+    this.#keepDraft();
+    await send(request);
+    this.#forget();
+    onSaved?.();
+    if (this.#isNew && this.dialog.open) navigate(keyAddress(this.#key()));
+    return this.#start.restored ? 'Value restored' : request.headers?.['If-Match'] ? 'Key saved' : 'Key created';
   }
 
   #onInput() {
-    this.#isBrokenJsonConfirmed = false;
-    this.#write.withdrawQuestion();
+    this.#isAskingToClose = false;
     this.#keepDraft();
-    this.#write.refresh();
+    this.#lifetime.drawEffect(this.#stored);
     clearTimeout(this.#diffTimer);
     this.#diffTimer = setTimeout(() => this.#drawDiff(), DIFF_DELAY_MS);
   }
@@ -199,11 +232,10 @@ class Editor {
       id: this.#id,
       user: this.#context.rights.name,
       key: this.#name.input.value,
-      ttl: this.#ttl.input.value,
-      owner: this.#owner.input.value,
+      lifetime: this.#lifetime.state(),
       value: this.#value.state(),
       isNew: this.#isNew,
-      revision: this.#revision,
+      origin: this.#origin,
       wasJson: this.#wasJson,
       isSent: this.#isSent,
       isOpen: true,
@@ -231,66 +263,45 @@ class Editor {
 
   /** @param {'button' | 'escape'} cause */
   #mayClose(cause) {
-    const isStored = this.#base !== null && this.#value.equals(this.#base.value);
+    const isStored = this.#stored !== null && this.#value.equals(this.#stored.value);
     if (cause === 'button' && (isStored || !this.#value.isEdited())) this.#forget();
-    if (!this.#draft || (cause === 'escape' && this.#write.isAsking())) return true;
+    if (!this.#draft || (cause === 'escape' && this.#isAskingToClose)) return true;
     const discard = () => {
       this.#forget();
       this.dialog.close();
     };
-    this.#write.ask('Your edit is not saved.',
+    this.#isAskingToClose = true;
+    this.#write.offer('Your edit is not saved.',
       'A draft stays in this tab until you save it, discard it or close the tab.',
       choice('Keep as a draft', () => this.dialog.close()), choice('Discard', discard, 'danger'));
     return false;
   }
 
-  #check() {
-    const problem = this.#value.jsonProblem();
-    const isKnownBroken = this.#revision > 0 && !this.#wasJson;
-    if (problem && !isKnownBroken && !this.#isBrokenJsonConfirmed) {
-      const confirm = () => {
-        this.#isBrokenJsonConfirmed = true;
-        this.#write.submit.click();
-      };
-      this.#write.ask('Save a value that is not valid JSON?', 'Programs that read this key may fail.',
-        choice('Go to the error', () => this.#value.showJsonError()), choice('Save anyway', confirm, 'danger'));
-      return false;
-    }
-    this.#isSent = true;
-    this.#keepDraft();
-    return true;
-  }
-
   /**
-   * @param {Item | null} base
-   * @param {boolean} isCompared whether its value is shown beside the user's
+   * @param {Item | null} stored
+   * @param {boolean} hasConflict
    */
-  #rebase(base, isCompared) {
-    const { cancel, submit } = this.#write;
-    this.#base = base;
-    this.#wasJson ||= base !== null && isJsonDocument(toText(base.value));
-    this.#lifetime.hidden = !this.#isNew && this.#revision > 0;
-    this.#kept.hidden = !this.#lifetime.hidden || !base || (base.expiresAt === null && base.owner === null);
-    this.#review.hidden = !base;
+  #showStored(stored, hasConflict) {
+    const isCompared = hasConflict && stored !== null;
+    this.#stored = stored;
+    this.#hasConflict = hasConflict;
+    this.#wasJson ||= stored !== null && isJsonDocument(toText(stored.value));
+    this.#review.hidden = !stored;
     // Moving the textarea would end its undo history.
     if (this.#values.children.length > 1) this.#values.firstElementChild?.remove();
-    if (this.#values.children.length === 0) this.#values.append(this.#value.element);
-    if (isCompared && base) this.#values.prepend(new ValueView('Stored value').show(base).element);
+    if (isCompared) this.#values.prepend(new ValueView('Stored value').show(stored).element);
     fill(this.#value.title, isCompared ? 'Your value' : 'Value');
-    fill(cancel, isCompared ? 'Keep the stored value' : 'Cancel');
-    if (isCompared) fill(submit, 'Overwrite with mine');
-    else fill(submit, this.#start.restored ? 'Restore' : this.#revision > 0 ? 'Save' : 'Create');
     this.#value.checkJson();
+    this.#lifetime.drawEffect(stored);
     this.#drawDiff();
-    this.#write.refresh();
   }
 
   #drawDiff() {
-    if (!this.#review.open || !this.#base) return;
+    if (!this.#review.open || !this.#stored) return;
     try {
-      fill(this.#diff, diffView(this.#base.value, this.#value.bytes()));
+      fill(this.#diff, diffView(this.#stored.value, this.#value.bytes()));
     } catch {
-      // The hex digits are incomplete.
+      // The hex digits are incomplete, or no file is chosen.
       fill(this.#diff);
     }
   }
@@ -298,20 +309,22 @@ class Editor {
   /**
    * @param {Item | null} current
    * @param {string} outcome
+   * @returns {Question | null} null if the key is as expected, so that the node's own message stands
    */
   #onConflict(current, outcome) {
+    const hasConflict = (current?.revision ?? 0) !== this.#origin.revision;
+    this.#showStored(current, hasConflict);
+    if (!hasConflict) return null;
     if (!current) {
-      this.#write.say('warning', 'The key no longer exists.', `${outcome} You can create it again.`);
+      this.#write.say('warning', 'The key no longer exists.', outcome);
     } else if (this.#value.isEdited() && this.#value.equals(current.value)) {
       this.#write.say('info', 'The key has your value already.', `It was written at revision ${current.revision}.`);
     } else {
-      const headline = this.#revision > 0 ? 'The key has changed since you opened it.' : 'This key exists already.';
+      const headline = this.#isNew ? 'This key exists already.' : 'The key has changed since you opened it.';
       this.#write.say('warning', headline, `${outcome} It is now at revision ${current.revision}.`);
       this.#review.open = true;
     }
-    this.#revision = current?.revision ?? 0;
-    this.#isBrokenJsonConfirmed = false;
-    this.#rebase(current, current !== null);
+    return this.#askToOverwrite();
   }
 
   /** @param {Draft} draft */
@@ -329,10 +342,10 @@ class Editor {
       // The save compares the revision in any case.
       return;
     }
-    if (!this.#write.isIdle() || !isSame(key, this.#key()) || this.#revision !== draft.revision) return;
-    if ((current?.revision ?? 0) === this.#revision) this.#rebase(current, false);
-    // A user who is typing already must not find Save turned into Overwrite.
-    else if (kept === this.#draft) this.#onConflict(current, `Your unsaved edit is below.${doubt}`);
+    if (!this.#write.isIdle() || this.#hasConflict || !isSame(key, this.#key())) return;
+    const question = this.#onConflict(current, `Your unsaved edit is below.${doubt}`);
+    // The question would take the focus from a user who is typing already. Save asks it in any case.
+    if (question && kept === this.#draft) this.#write.ask(question);
   }
 }
 

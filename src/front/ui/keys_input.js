@@ -1,5 +1,5 @@
 // The field for a value. It offers text only for bytes that a textarea returns unchanged, and otherwise hex or a file.
-// It indents JSON, and says where JSON is broken.
+// It indents JSON, and says where JSON is broken. Each change of the value causes an input event.
 
 import { explain } from './api.js';
 import { fromBase64, fromText, hex, toBase64, toText } from './bytes.js';
@@ -10,11 +10,13 @@ import { isSame } from './keys_names.js';
 import { download, downloadButton } from './keys_value.js';
 
 /** @typedef {'Text' | 'Hex' | 'File'} Mode */
-/** @typedef {{mode: Mode, text: string, mark: string, isCrlf: boolean}} InputState a file's `text` is base64 */
+/**
+ * @typedef {{mode: Mode, text: string | null, mark: string, isCrlf: boolean}} InputState A file's `text` is base64, or
+ *   null if the mode File has no value.
+ */
 
 /**
  * @typedef {object} Owner
- * @property {() => void} onInput
  * @property {() => Uint8Array} key
  * @property {() => boolean} wasJson whether the value replaces JSON
  */
@@ -26,6 +28,7 @@ const HEX_BYTES_MAX = 64 * 1024;
 const FILE_BYTES_MAX = 2 * 1024 * 1024;
 // A replacement that Ctrl+Z can undo takes time for each line.
 const UNDONE_LINES_MAX = 500;
+const NO_FILE = new Error('Choose a file, or enter the value as text.');
 
 /**
  * A textarea turns each CR and CRLF into LF. That can be undone only if all lines end alike.
@@ -70,9 +73,11 @@ export class ValueInput {
   #compact = h('button', { type: 'button', class: 'button small', onclick: () => this.#reformat(compactJson) },
     'Compact');
   #json = h('div', { role: 'status' });
-  /** @type {Uint8Array} the value in the mode File */
-  #bytes = new Uint8Array();
-  /** @type {string | null} the same in base64, once a draft has needed it */
+  /** @type {Uint8Array | Error} the value in the mode File, or the reason why there is none */
+  #bytes = NO_FILE;
+  /** @type {Uint8Array} */
+  #beforeFile = new Uint8Array();
+  /** @type {string | null} `#bytes` in base64, once a draft has needed it */
   #base64 = null;
   /** @type {Uint8Array | null} null if it continues a draft */
   #initial = null;
@@ -93,14 +98,9 @@ export class ValueInput {
       h('div', { class: 'row' }, this.#endings, h('span', { class: 'spacer' }),
         h('div', { class: 'row' }, this.#indent, this.#compact)),
       this.#file, this.#hint, this.#json);
-    const onInput = () => {
-      this.checkJson();
-      owner.onInput();
-    };
-    this.#crlf.addEventListener('change', onInput);
-    this.area.addEventListener('input', onInput);
+    this.area.addEventListener('input', () => this.checkJson());
     this.area.addEventListener('beforeinput', (event) => this.#keepIndentation(event));
-    this.#file.addEventListener('change', () => void this.#readFile().then(onInput));
+    this.#file.addEventListener('change', () => void this.#readFile());
     if (start instanceof Uint8Array) {
       this.#bytes = this.#initial = start;
       if (asEditableText(start)) this.#switchTo('Text');
@@ -112,7 +112,8 @@ export class ValueInput {
 
   /** @returns {InputState} also of invalid input */
   state() {
-    const text = this.#mode === 'File' ? (this.#base64 ??= toBase64(this.#bytes)) : this.area.value;
+    const file = () => (this.#bytes instanceof Error ? null : (this.#base64 ??= toBase64(this.#bytes)));
+    const text = this.#mode === 'File' ? file() : this.area.value;
     return { mode: this.#mode, text, mark: this.#mark, isCrlf: this.#crlf.checked };
   }
 
@@ -121,7 +122,8 @@ export class ValueInput {
     this.#mode = mode;
     this.#mark = mark;
     this.#crlf.checked = isCrlf;
-    if (mode === 'File') fill(this.#hint, this.#convert(fromBase64(text), mode));
+    if (text === null) fill(this.#hint, explain(NO_FILE));
+    else if (mode === 'File') fill(this.#hint, this.#convert(fromBase64(text), mode));
     else this.area.value = text;
     this.#drawMode();
   }
@@ -190,7 +192,7 @@ export class ValueInput {
     this.area.select();
     if (text.split('\n').length > UNDONE_LINES_MAX || !document.execCommand('insertText', false, text)) {
       this.area.value = text;
-      this.area.dispatchEvent(new Event('input'));
+      this.area.dispatchEvent(new Event('input', { bubbles: true }));
     }
     this.area.setSelectionRange(0, 0);
     this.area.scrollTop = 0;
@@ -223,36 +225,55 @@ export class ValueInput {
   bytes() {
     const newline = this.#crlf.checked ? '\r\n' : '\n';
     if (this.#mode === 'Text') return fromText(this.#mark + this.area.value.replaceAll('\n', newline));
-    return this.#mode === 'Hex' ? parseHex(this.area.value) : this.#bytes;
+    if (this.#mode === 'Hex') return parseHex(this.area.value);
+    if (this.#bytes instanceof Error) throw this.#bytes;
+    return this.#bytes;
   }
 
   focus() {
     (this.#mode === 'File' ? this.#file : this.area).focus();
   }
 
+  /**
+   * @param {Uint8Array | Error} bytes
+   * @param {string} hint
+   */
+  #setFile(bytes, hint) {
+    this.#bytes = bytes;
+    this.#base64 = null;
+    fill(this.#hint, hint);
+    this.checkJson();
+    this.element.dispatchEvent(new Event('input', { bubbles: true }));
+  }
+
+  /** The earlier value ends with the choice of a file, so that it is never stored in that file's place. */
   async #readFile() {
     const file = this.#file.files?.item(0);
+    const waiting = file ? new Error('The file is still being read.') : NO_FILE;
+    this.#setFile(waiting, explain(waiting));
+    if (!file) return;
     try {
-      if (!file) return;
       if (file.size > FILE_BYTES_MAX) throw new Error(`A file of ${formatBytes(file.size)} is too large for a value.`);
-      this.#bytes = new Uint8Array(await file.arrayBuffer());
-      this.#base64 = null;
-      fill(this.#hint, `The value is the content of this file: ${formatBytes(this.#bytes.length)}.`);
+      const bytes = new Uint8Array(await file.arrayBuffer());
+      if (this.#bytes !== waiting) return;
+      this.#setFile(bytes, `The value is the content of this file: ${formatBytes(bytes.length)}.`);
     } catch (error) {
-      this.#file.value = '';
-      fill(this.#hint, explain(error));
+      if (this.#bytes === waiting) this.#setFile(new Error(explain(error)), explain(error));
     }
   }
 
   /** @param {Mode} mode */
   #switchTo(mode) {
     try {
-      fill(this.#hint, this.#convert(this.bytes(), mode));
+      // Without a file, the text that the field had before comes back.
+      const hasNoFile = this.#mode === 'File' && this.#bytes instanceof Error;
+      fill(this.#hint, this.#convert(hasNoFile ? this.#beforeFile : this.bytes(), mode));
       this.#mode = mode;
     } catch (error) {
       fill(this.#hint, explain(error));
     }
     this.#drawMode();
+    this.element.dispatchEvent(new Event('input', { bubbles: true }));
   }
 
   #drawMode() {
@@ -271,9 +292,11 @@ export class ValueInput {
    */
   #convert(bytes, mode) {
     if (mode === 'File') {
-      this.#bytes = bytes;
+      this.#beforeFile = bytes;
+      this.#bytes = bytes.length > 0 ? bytes : NO_FILE;
       this.#base64 = null;
       this.#file.value = '';
+      if (bytes.length === 0) return explain(NO_FILE);
       return `This value has ${formatBytes(bytes.length)}. Choose a file only to replace it.`;
     }
     if (bytes.length > (mode === 'Hex' ? HEX_BYTES_MAX : TEXT_BYTES_MAX)) {

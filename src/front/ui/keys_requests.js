@@ -299,18 +299,18 @@ export function replayRequest(key, since) {
 }
 
 /**
- * Stores a value if the key is still at `revision`, or still missing if that is 0. Without a TTL and an owner, an
- * existing key keeps its own.
- * @param {{key: Uint8Array, value: Uint8Array, revision: number, ttlMs: number | null, owner: Uint8Array | null}} write
+ * Stores a value if the key is still at `revision`, or still missing if that is 0.
+ * @param {{key: Uint8Array, value: Uint8Array, revision: number, lifetime: Pick<Item, 'ttlMs' | 'owner'> | null}} write
+ *   with a `lifetime` of null, the key keeps its TTL, its owner and its etcd lease
  * @param {string} idempotencyKey
  * @returns {ApiRequest}
  */
-export function putRequest({ key, value, revision, ttlMs, owner }, idempotencyKey) {
+export function putRequest({ key, value, revision, lifetime }, idempotencyKey) {
   /** @type {(string | [string, Uint8Array])[]} */
   const options = [];
-  if (revision > 0 && !ttlMs && !owner) options.push('keep');
-  if (ttlMs) options.push(`ttl=${durationText(ttlMs)}`);
-  if (owner) options.push(['owner', owner]);
+  if (!lifetime) options.push('keep');
+  if (lifetime?.ttlMs) options.push(`ttl=${durationText(lifetime.ttlMs)}`);
+  if (lifetime?.owner) options.push(['owner', lifetime.owner]);
   /** @type {Record<string, string>} */
   const condition = revision > 0 ? { 'If-Match': `"${revision}"` } : { 'If-None-Match': '*' };
   const headers = { ...condition, 'Idempotency-Key': idempotencyKey };

@@ -1,18 +1,11 @@
 // The list of this tab's drafts, above the keys.
 
+import { choice } from './action.js';
 import { fill, h, notice } from './dom.js';
 import { plural } from './format.js';
 import { confirmDiscard, drafts } from './keys_drafts.js';
 import { resumeEditor } from './keys_editor.js';
 import { keyName, parseKey } from './keys_names.js';
-
-/**
- * @param {string} label
- * @param {() => void} onclick
- */
-function action(label, onclick) {
-  return h('button', { class: 'button small', onclick }, label);
-}
 
 /**
  * Also opens the editor again if a reload, a logout or another view has closed it.
@@ -21,13 +14,7 @@ function action(label, onclick) {
 export function unsavedList(context) {
   const element = h('section', { class: 'keys-wide unsaved', 'aria-label': 'Unsaved edits' });
   let drawn = '';
-  // The button that opened a dialog is gone with its draft.
-  const keepFocus = () => {
-    if (document.activeElement === document.body) element.closest('main')?.focus({ preventScroll: true });
-  };
-  const resume = (/** @type {import('./keys_drafts.js').Draft} */ draft) => {
-    resumeEditor(draft, context).addEventListener('close', keepFocus);
-  };
+  const resume = (/** @type {import('./keys_drafts.js').Draft} */ draft) => resumeEditor(draft, context);
 
   function draw() {
     const mine = drafts.visibleTo(context.rights);
@@ -39,12 +26,12 @@ export function unsavedList(context) {
     const rows = mine.map((draft) => h('li', { class: 'row' },
       h('span', {}, draft.isNew ? 'Unsaved new key ' : 'Unsaved edit of ', keyName(parseKey(draft.key))),
       h('div', { class: 'row' },
-        action('Continue', () => resume(drafts.find(draft.id) ?? draft)),
-        action('Discard', () => confirmDiscard([draft], 'Discard', keepFocus)))));
+        choice('Continue', () => resume(drafts.find(draft.id) ?? draft)),
+        choice('Discard', () => confirmDiscard([draft], 'Discard')))));
     if (others.length > 0) {
       rows.push(h('li', { class: 'row' },
         h('span', {}, `${plural(others.length, 'unsaved edit')} of keys that you may not read now`),
-        action('Discard', () => confirmDiscard(others, 'Discard', keepFocus))));
+        choice('Discard', () => confirmDiscard(others, 'Discard'))));
     }
     element.hidden = rows.length === 0;
     fill(element, notice('info', h('ul', {}, ...rows)));

@@ -5,10 +5,12 @@ import * as callers from './callers.js';
 import * as cluster from './cluster.js';
 import { emptyState, fill, h } from './dom.js';
 import { createFrame } from './frame.js';
+import { ignoreRepeatedGestures } from './gestures.js';
 import * as keys from './keys.js';
 import { logOutWithoutDrafts } from './keys_drafts.js';
 import { showLogin } from './login.js';
 import { PROBE, monitor } from './monitor.js';
+import { clearReports } from './outcomes.js';
 import { currentRoute, navigate } from './router.js';
 import { ALL_RIGHTS, fetchRights, restoreCredential, storeCredential } from './session.js';
 import * as tokens from './tokens.js';
@@ -83,6 +85,7 @@ function setRights(next) {
   rights = next;
   unmount();
   monitor.clear();
+  clearReports();
   showRoute();
   renderFrame();
   wake();
@@ -172,5 +175,6 @@ connection.addEventListener('unauthorized', () => {
 });
 document.addEventListener('visibilitychange', () => wake());
 window.addEventListener('hashchange', showRoute);
+ignoreRepeatedGestures();
 restoreCredential();
 pollForever();

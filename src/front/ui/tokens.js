@@ -1,6 +1,6 @@
 // The tokens view: lists, creates and revokes the tokens of a secure cluster.
 
-import { confirmAction, isRefused } from './admin.js';
+import { ActionDialog } from './action.js';
 import { ApiError, explain, json, send } from './api.js';
 import { display, fromJson, toJson, visible } from './bytes.js';
 import { copyBox, curlBox } from './curl.js';
@@ -57,7 +57,7 @@ function openCreate() {
   const partial = checkbox('Allow partial prefixes: web also covers webshop');
   /** @type {Set<string>} the names of attempts with an unknown outcome */
   const unsettled = new Set();
-  return confirmAction({
+  const action = new ActionDialog({
     title: 'New token',
     verb: 'Create',
     content: [
@@ -88,23 +88,31 @@ function openCreate() {
       });
       return { method: 'PUT', path: pathOf(name.value.trim()) + (query && `?${query}`), body };
     },
-    run: async (request, signal) => {
-      const created = /** @type {{name: string, token: string}} */ (json(await send(request, { signal })));
-      return () => showOnce(created.name, created.token);
+    run: async (request) => {
+      try {
+        const created = /** @type {{name: string, token: string}} */ (json(await send(request)));
+        const open = () => showOnce(created.name, created.token);
+        return { message: `${created.name} was created.`, next: { label: 'Show the token', open } };
+      } catch (error) {
+        if (!(error instanceof ApiError && error.applied === 'no')) unsettled.add(name.value.trim());
+        throw error;
+      }
     },
-    consequence: (error) => {
-      if (!isRefused(error)) unsettled.add(name.value.trim());
-      if (!unsettled.has(name.value.trim())) return 'Nothing was changed.';
-      return error instanceof ApiError && error.status === 412
-        ? 'The earlier attempt may have created it, but its secret is lost. Revoke it, and create it again.'
-        : 'The token may exist, but nobody has its secret. If it appears in the list, revoke it and create it again.';
+    onRefused: ({ status }) => {
+      if (status === 412 && unsettled.has(name.value.trim())) {
+        action.say('error', 'The token exists.',
+          'The earlier attempt may have created it, but its secret is lost. Revoke it, and create it again.');
+      }
+      return null;
     },
+    doubt: 'The token may exist, but nobody has its secret. If it appears in the list, revoke it and create it again.',
   });
+  return action.dialog;
 }
 
 /** @param {Token} token */
 function openRevoke({ name }) {
-  return confirmAction({
+  return new ActionDialog({
     title: `Revoke ${visible(name)}`,
     verb: 'Revoke',
     isDangerous: true,
@@ -113,18 +121,17 @@ function openRevoke({ name }) {
         'Programs that use this token lose their access at once, and their watches end. This cannot be undone.'),
     ],
     request: () => ({ method: 'DELETE', path: pathOf(name) }),
-    run: async (request, signal) => {
+    run: async (request) => {
       try {
-        await send(request, { signal });
+        await send(request);
       } catch (error) {
         if (!(error instanceof ApiError && error.status === 404)) throw error;
         return `${visible(name)} was revoked already.`;
       }
       return `${visible(name)} was revoked.`;
     },
-    consequence: (error) =>
-      isRefused(error) ? 'Nothing was changed.' : 'The token may have been revoked. It is safe to try again.',
-  });
+    doubt: 'The token may have been revoked. It is safe to try again.',
+  }).dialog;
 }
 
 /** @param {Token} token */
