@@ -17,6 +17,13 @@ export async function confirm(page, name) {
     await dialog(page).waitFor({ state: 'detached' });
 }
 
+/** The second click of a double click, on a control that the first one has put under the pointer. */
+export async function secondClick(page, control) {
+    await control.hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+}
+
 export async function sharedNode(rig) {
     return (await rig.sharedCluster({ nodes: 1 })).nodes[0];
 }

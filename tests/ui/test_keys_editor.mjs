@@ -1,7 +1,7 @@
 // The editor: JSON, and edits that outlast everything but a save or the user's word.
 import assert from 'node:assert/strict';
-import { area, button, confirm, dialog, hexPathOf, pane, sharedNode, text } from './keys_support.mjs';
-import { test, until } from './rig.mjs';
+import { area, button, confirm, dialog, hexPathOf, pane, secondClick, sharedNode, stored, text } from './keys_support.mjs';
+import { screenshot, test, until } from './rig.mjs';
 
 const hasValue = (page, expected) => until(async () => assert.equal(await area(page).inputValue(), expected));
 const unsaved = (page) => page.getByRole('region', { name: 'Unsaved edits' });
@@ -231,4 +231,101 @@ test('editor: an edit outlasts a revoked token, hides from other rights, and end
     await confirm(page, 'Discard and log out');
     await page.getByLabel('Token').waitFor();
     assert.doesNotMatch(await storage(page), /hunter2/);
+});
+
+test('editor: no click, key or reload turns a conflict into an overwrite', async (rig) => {
+    const node = await sharedNode(rig);
+    await node.must('PUT', '/twice/k', { body: 'old' });
+    const page = await rig.open(node, '#/keys?prefix=twice/&key=twice/k', { viewport: { width: 1366, height: 650 } });
+    rig.allow(/status of 412/);
+    page.on('dialog', (prompt) => prompt.accept());
+    await button(page, 'Edit').click();
+    await area(page).fill('mine');
+    await node.must('PUT', '/twice/k', { body: 'theirs' });
+    await button(page, 'Save').click();
+    const overwrite = button(page, 'Overwrite with mine');
+    await secondClick(page, overwrite);
+    await page.keyboard.press('Enter');
+    await button(page, 'Save').click();
+    await screenshot(page, 'keys-conflict-low');
+
+    await area(page).press('End');
+    await page.keyboard.type('!');
+    await page.reload();
+    await dialog(page).getByText('The key has changed').waitFor();
+    await button(page, 'Save').click();
+    await overwrite.waitFor();
+    assert.equal(await text(node, 'twice/k'), 'theirs');
+
+    // The consent covers only the value on the screen.
+    await node.must('PUT', '/twice/k', { body: 'a third' });
+    await overwrite.click();
+    await dialog(page).getByRole('group', { name: 'Stored value' }).getByText('a third').waitFor();
+    assert.equal(await text(node, 'twice/k'), 'a third');
+    await confirm(page, 'Overwrite with mine');
+    assert.equal(await text(node, 'twice/k'), 'mine!');
+});
+
+test('editor: a field that shows an error sends nothing, also after a reload', async (rig) => {
+    const node = await sharedNode(rig);
+    const page = await rig.open(node, '#/keys?prefix=refused/');
+    rig.allow(/status of 404/);
+    page.on('dialog', (prompt) => prompt.accept());
+    const refused = async (pattern) => {
+        await button(dialog(page), 'Create').click();
+        await dialog(page).getByRole('alert').filter({ hasText: pattern }).waitFor();
+    };
+    const choose = (size) => page.getByLabel('File with the value')
+        .setInputFiles({ name: 'v', mimeType: 'text/plain', buffer: Buffer.alloc(size, 'x') });
+    await button(page, 'New key').click();
+    await page.keyboard.type('k');
+    await button(dialog(page), 'File').click();
+    await refused(/Nothing was sent. Choose a file/);
+    await choose(3);
+    await page.getByText('the content of this file: 3 B').waitFor();
+    await choose(3 << 20);
+    await refused(/Nothing was sent. A file of 3 MiB is too large/);
+    await page.reload();
+    await refused(/Nothing was sent. Choose a file/);
+    await button(dialog(page), 'Hex').click();
+    await area(page).fill('0');
+    await refused(/Nothing was sent.*pairs of hexadecimal digits/);
+    await area(page).fill('78');
+    await dialog(page).getByLabel('TTL').fill('0s');
+    await refused(/Nothing was sent. A TTL is longer than 0.*Leave it empty/);
+    assert.equal(await stored(node, 'refused/k'), null);
+    await dialog(page).getByLabel('TTL').fill('');
+    await confirm(page, 'Create');
+    assert.equal(await text(node, 'refused/k'), 'x');
+});
+
+test('editor: a save stores the TTL and the owner that the form shows', async (rig) => {
+    const node = await sharedNode(rig);
+    await node.must('PUT', '/life/owner');
+    await node.must('PUT', '/life/k?ttl=1h', { body: 'old' });
+    const lifetime = async () => {
+        const { headers } = await node.must('GET', '/life/k');
+        return [headers['consens-ttl-ms'], headers['consens-owner']];
+    };
+    const page = await rig.open(node, '#/keys?prefix=life/');
+    rig.allow(/status of 412/);
+    await button(page, 'New key').click();
+    await page.keyboard.type('k\n');
+    await page.getByText('Saving changes the TTL from 1h to none.').waitFor();
+    await confirm(page, 'Overwrite with mine');
+    assert.deepEqual(await lifetime(), [undefined, undefined]);
+
+    await button(page, 'Edit').click();
+    await dialog(page).getByLabel('TTL').fill('90m');
+    await dialog(page).getByLabel('Owner').fill('life/owner');
+    await page.getByText('Saving changes the TTL from none to 90m, and the owner from none to life/owner.').waitFor();
+    await confirm(page, 'Save');
+    assert.deepEqual(await lifetime(), ['5400000', 'life/owner']);
+
+    await button(page, 'History').click();
+    await dialog(page).getByText('old').first().click();
+    await dialog(page).getByRole('button', { name: /^Restore/ }).click();
+    await page.getByText('Saving changes the TTL from 90m to 1h, and the owner from life/owner to none.').waitFor();
+    await confirm(page, 'Restore');
+    assert.deepEqual([await text(node, 'life/k'), ...await lifetime()], ['old', '3600000', undefined]);
 });

@@ -89,6 +89,7 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
     await node.must('PUT', '/wipe/late');
     await button(page, label(2)).click();
     await page.getByText('Keys were added or changed').waitFor();
+    await button(page, `${label(1)} anyway`).waitFor();
     await node.must('PUT', '/wiped-too/2?owner=wipe/7');
     await button(page, `${label(1)} anyway`).click();
     await page.getByText('The keys that they own have changed').waitFor();

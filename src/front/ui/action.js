@@ -95,6 +95,7 @@ export class ActionDialog {
     signal: this.#closed.signal,
     progress: h('span', { class: 'muted number spacer' }),
   };
+  #isTouched = false;
   #isBusy = false;
   #isWriting = false;
   /** @type {Request | null} may have been applied, and has an idempotency key */
@@ -113,6 +114,13 @@ export class ActionDialog {
       if (!this.#isBusy && !this.#unsettled) this.#attempt.consents.clear();
       void this.#send();
     };
+    // The Enter that opened the dialog may be pressed once more, while a field has the focus.
+    this.#fields.addEventListener('keydown', (event) => {
+      if (event.key === 'Enter' && !this.#isTouched && event.target instanceof HTMLInputElement) {
+        event.preventDefault();
+        this.submit.focus();
+      }
+    });
     fill(this.submit, action.verb);
     this.submit.classList.toggle('danger', action.isDangerous === true);
     fill(this.#fields, ...action.content);
@@ -136,6 +144,7 @@ export class ActionDialog {
   /** The fields have changed, so a question and its answers no longer apply. Input events call this by themselves. */
   onInput() {
     if (!this.isIdle()) return;
+    this.#isTouched = true;
     fill(this.#question);
     this.#attempt.consents.clear();
     this.refresh();
@@ -177,7 +186,7 @@ export class ActionDialog {
       this.refresh();
       void this.#send();
     };
-    this.offer(headline, text, ...others, choice(answer, agree, 'danger'));
+    this.offer(headline, text, ...others, choice(answer, agree, 'danger consent'));
   }
 
   #drawCurl() {

@@ -21,9 +21,18 @@ function onKey(event) {
   if (event.repeat || event.timeStamp - before.timeStamp < REPEAT_MS) swallow(event);
 }
 
+/**
+ * A double click still selects a word, but its second click gives no button the focus.
+ * @param {MouseEvent} event
+ */
+function onPress(event) {
+  if (event.detail > 1 && event.target instanceof Element && event.target.closest('button, a')) swallow(event);
+}
+
 export function ignoreRepeatedGestures() {
   const first = { capture: true };
   addEventListener('click', (event) => event.detail > 1 && swallow(event), first);
+  addEventListener('mousedown', onPress, first);
   addEventListener('keydown', onKey, first);
   for (const type of ['pointerdown', 'input']) addEventListener(type, () => (lastEnter = null), first);
 }
