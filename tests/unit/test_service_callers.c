@@ -53,6 +53,30 @@ static void a_report_sums_the_nodes_and_forgets_idle_callers(void **state)
     expect_report("\"watches\":1,");
 }
 
+static void a_reader_counts_the_waiters_of_all_nodes(void **state)
+{
+    (void)state;
+    struct request lock = secure_request("web", OP_PUT, "web/lock");
+    secure_expect(lock, CS_CREATED, "");
+    lock = secure_txn(
+        "web", "{'if':[['version','web/lock','=',0]],'then':[['put','web/lock','v']]}");
+    lock.wait_ms = 5000;
+    (void)secure_send(secure.leader, lock);
+    (void)secure_send(secure.follower, lock);
+    nodes_run(secure.nodes, 100);
+    const struct request query = secure_request("web", OP_WAITERS, "web/lock");
+    secure_expect(query, CS_OK, "{\"count\":2,\"unreached\":0}");
+    secure_expect(secure_request("root", OP_WAITERS, "web/lock"), CS_OK,
+                  "\"callers\":[\"web@::1\",\"web@::1\"]");
+    secure_expect(secure_request("web", OP_WAITERS, "web/loc"), CS_OK, "\"count\":0,");
+    secure_expect(secure_request("web", OP_WAITERS, "other"), CS_FORBIDDEN, "read");
+    secure_expect(secure_request("web", OP_DELETE, "web/lock"), CS_DELETED, "");
+    nodes_run(secure.nodes, 100);
+    secure_expect(query, CS_OK, "{\"count\":1,\"unreached\":0}");
+    secure_cut_follower(true);
+    secure_expect(query, CS_OK, "\"unreached\":1}");
+}
+
 static void strangers_cannot_crowd_users_out_of_the_table(void **state)
 {
     (void)state;
@@ -222,6 +246,7 @@ int main(void)
         SECURE_TEST(a_large_expiry_is_logged_but_no_deletion_as_one),
         SECURE_TEST(only_administrators_see_and_brake_callers),
         SECURE_TEST(a_report_sums_the_nodes_and_forgets_idle_callers),
+        SECURE_TEST(a_reader_counts_the_waiters_of_all_nodes),
         SECURE_TEST(strangers_cannot_crowd_users_out_of_the_table),
         SECURE_TEST(a_brake_limits_one_caller_on_all_nodes_for_its_time),
         SECURE_TEST(renewals_releases_and_begun_calls_pass_a_brake),

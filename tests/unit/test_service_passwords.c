@@ -180,6 +180,7 @@ static uint32_t need_of(uint32_t number)
     case OP_HEAD:
     case OP_LIST:
     case OP_WATCH:
+    case OP_WAITERS:
     case OP_UNDO: // it only plans; the transaction needs the rights to write
         return READ;
     case OP_PUT:

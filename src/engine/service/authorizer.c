@@ -129,7 +129,7 @@ static bool bypasses_log(const struct request *request)
 {
     uint32_t number = request->command.op.number;
     return op_row_of(number)->kind == OP_IS_ORDER || number == OP_BRAKE ||
-           number == OP_CALLERS;
+           number == OP_CALLERS || number == OP_WAITERS;
 }
 
 /* True once a barrier has passed. Otherwise the request is postponed, or refused. */

@@ -218,7 +218,8 @@ static void dispatch(struct service *service,
         } else if (request->command.op.number == OP_BOOTSTRAP) {
             serve_bootstrap(service, from, &request->command.op);
         } else if (request->command.op.number == OP_CALLERS ||
-                   request->command.op.number == OP_BRAKE) {
+                   request->command.op.number == OP_BRAKE ||
+                   request->command.op.number == OP_WAITERS) {
             top_and_brake_add(&service->queries, from, request);
         } else {
             serve_local(service, from, request);

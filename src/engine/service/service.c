@@ -308,7 +308,9 @@ struct service *service_new(struct replica *replica,
     service->brakes.callbacks = &service->responder.callbacks;
     service->queries.responder = &service->responder;
     service->queries.brakes = &service->brakes;
-    service->queries.last_id = service->responder.waiters.last_id;
+    service->queries.queues = &service->polls.queues;
+    service->queries.last_ids[0] = service->queries.last_ids[1] =
+        service->responder.waiters.last_id;
     service->peer_reports.replica = replica;
     service->peer_reports.settings = &service->settings;
     service->peer_reports.wall_us = callbacks->wall_us;

@@ -10,6 +10,7 @@
 #include "front/rest/serve.h"
 
 bool read_serve_key(struct exchange *exchange);
+bool read_serve_waiters(struct exchange *exchange);
 bool read_serve_list(struct exchange *exchange);
 bool write_serve(struct exchange *exchange);
 bool txn_serve(struct exchange *exchange);

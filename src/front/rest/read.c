@@ -37,6 +37,17 @@ bool read_serve_key(struct exchange *exchange)
     return true;
 }
 
+bool read_serve_waiters(struct exchange *exchange)
+{
+    struct request request = serve_request_of(exchange);
+    struct response response;
+    if (!read_call(exchange, &request, &response)) {
+        return false;
+    }
+    serve_put_body(exchange, CONTENT_JSON, response.result.value);
+    return true;
+}
+
 bool read_call(struct exchange *exchange,
                struct request *request,
                struct response *out_response)

@@ -84,7 +84,8 @@ static enum http_step plan(void *state, struct http_plan *out)
         op_is_write(route->operation) || exchange->options.request.undoing.is_confirmed;
     out->user = exchange->user;
     // The other requests never wait for the cluster.
-    if (op_row_of(route->operation)->kind != OP_IS_LOCAL || route->kind == ROUTE_CALL) {
+    if (op_row_of(route->operation)->kind != OP_IS_LOCAL || route->kind == ROUTE_CALL ||
+        route->kind == ROUTE_KEY) {
         out->pool = exchange->options.request.wait_ms > 0 ? HTTP_POOL_LONG_POLL
                                                           : HTTP_POOL_REGULAR;
     }
@@ -117,10 +118,11 @@ static bool dispatch(struct exchange *exchange)
     switch (exchange->route.kind) {
     case ROUTE_KEY:
     case ROUTE_PREFIX:
-        return op_is_write(operation)  ? write_serve(exchange)
-               : operation == OP_LIST  ? read_serve_list(exchange)
-               : operation == OP_WATCH ? watch_serve(exchange)
-                                       : read_serve_key(exchange);
+        return op_is_write(operation)    ? write_serve(exchange)
+               : operation == OP_LIST    ? read_serve_list(exchange)
+               : operation == OP_WAITERS ? read_serve_waiters(exchange)
+               : operation == OP_WATCH   ? watch_serve(exchange)
+                                         : read_serve_key(exchange);
     case ROUTE_TXN:
         return txn_serve(exchange);
     case ROUTE_UNDO:

@@ -262,6 +262,8 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(BRAKE, brake, 39, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,               \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+    X(WAITERS, waiters, 54, LEVEL_BASE, OP_IS_LOCAL, NEEDS_READ, TAKES_KEY,              \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, "waiters"), NO_LIBRARY, NO_CLI)        \
     X(BOOTSTRAP, bootstrap, 55, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, /* dispatch.c */ \
       TAKES_KEY | TAKES_VALUE,                                                           \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \

@@ -107,6 +107,7 @@ struct queue *queues_find(const struct queues *queues, struct cs_view key, bool 
 static struct queue *make_queue(struct queues *queues, struct cs_view key, bool is_prefix)
 {
     struct queue *queue = alloc_zeroed(1, sizeof *queue + key.bytes);
+    TAILQ_INIT(&queue->writes);
     queue->is_prefix = is_prefix;
     queue->key_bytes = key.bytes;
     store_view(queue->key, key);
@@ -132,7 +133,6 @@ static struct group *make_group(struct queues *queues, const struct kv_obstacle 
     };
     group->is_range = obstacle->is_range;
     group->queue = queue;
-    queue->group_count++;
     group->digest = obstacle->digest;
     group->name.owner = group;
     subscriptions_add(&queues->groups, &group->name,
@@ -153,6 +153,8 @@ void queues_add(struct queues *queues,
     }
     CHECK(waiter->group == NULL);
     waiter->group = group;
+    TAILQ_INSERT_TAIL(&group->queue->writes, waiter, in_queue);
+    group->queue->write_count++;
     const struct waiter *duplicate = RB_INSERT(group_writes, &group->writes, waiter);
     CHECK(duplicate == NULL);
     attach(group);
@@ -167,6 +169,8 @@ void queues_remove(struct queues *queues, struct waiter *waiter)
     struct queue *queue = group->queue;
     detach(group);
     (void)RB_REMOVE(group_writes, &group->writes, waiter);
+    TAILQ_REMOVE(&queue->writes, waiter, in_queue);
+    queue->write_count--;
     waiter->group = NULL;
     if (!RB_EMPTY(&group->writes)) {
         attach(group);
@@ -174,8 +178,7 @@ void queues_remove(struct queues *queues, struct waiter *waiter)
     }
     subscriptions_remove(&queues->groups, &group->name);
     free(group);
-    queue->group_count--;
-    if (queue->group_count == 0) {
+    if (queue->write_count == 0) {
         queue_move(queue, NULL);
         subscriptions_remove(&queues->keys, &queue->subscription);
         free(queue);

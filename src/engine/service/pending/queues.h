@@ -25,7 +25,8 @@ struct queue {
     struct blocked_groups blocked[CONDITION_WHATS][RELATIONS];
     struct blocked_groups ranges; // blocked by a condition with an end
     struct ready_groups ready;    // by the place of their first write
-    uint32_t group_count;
+    TAILQ_HEAD(, waiter) writes;  // of all groups, for waiter_report.h
+    uint32_t write_count;
     bool is_changed;         // blocked groups may be satisfied
     uint64_t yield_until_ms; // other nodes try first until then; 0: not yielding
     struct queue_list *list; // NULL: idle

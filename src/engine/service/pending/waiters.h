@@ -113,6 +113,7 @@ struct waiter {
     struct subscription idempotency_key; // HELD writes
     struct group *group;                 // HELD writes: see queues.h
     RB_ENTRY(waiter) by_place;
+    TAILQ_ENTRY(waiter) in_queue;
     uint64_t place;    // queue position; the lowest is served first
     int descriptor;    // as in the request
     bool needs_client; // only such a request can be held
