@@ -1,15 +1,17 @@
-// One key: its value, revisions, TTL, owner and owned keys, kept current.
+// One key: its value, revisions, author, TTL, owner and owned keys, kept current.
 
-import { ApiError, connection, explain } from './api.js';
+import { ApiError, connection, explain, send } from './api.js';
 import { curlBox } from './curl.js';
 import { emptyState, fill, h, icon, notice, update } from './dom.js';
-import { durationText, formatDuration, plural } from './format.js';
+import { keepingFocus } from './focus.js';
+import { durationText, formatDuration, formatTime, plural } from './format.js';
 import { openDelete, ownedList } from './keys_delete.js';
 import { openEditor } from './keys_editor.js';
 import { openHistory } from './keys_history.js';
-import { describeLock, hasEtcdLease, isQueued, readQueue } from './keys_locks.js';
-import { folderOf, keyLink, keyName, rootsOf } from './keys_names.js';
-import { ownedRequest, readKey, readOwned, readRequest } from './keys_requests.js';
+import { hasEtcdLease, readLock } from './keys_lock_roles.js';
+import { describeLock } from './keys_locks.js';
+import { keyLink, keyName, rootsOf } from './keys_names.js';
+import { ownedRequest, readKey, readOwned, readRequest, readTime } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
 import { covers } from './session.js';
 
@@ -20,6 +22,8 @@ import { covers } from './session.js';
 const POLL_MS = 2000;
 const REFRESH_MS = 250;
 const TICK_MS = 250;
+// A node records the time of a change only after a second or so, and never that of a change that it has missed.
+const TIME_TRIES = 3;
 // The node counts owned keys one by one. Each adds this time to the interval between two counts.
 const COUNT_MS_PER_KEY = 0.3;
 
@@ -31,19 +35,37 @@ function fact(name, ...children) {
   return h('div', {}, h('dt', {}, name), h('dd', {}, ...children));
 }
 
+/**
+ * Asks at the store's present revision, because the history may have dropped that of the key.
+ * @param {Uint8Array} key
+ * @param {AbortSignal} signal
+ * @returns {Promise<string | null>} null if the node does not know, or does not answer
+ */
+async function readChangeTime(key, signal) {
+  try {
+    const { headers } = await send({ ...readRequest(key), method: 'HEAD' }, { signal });
+    return await readTime(key, Number(headers.get('Consens-Revision')), signal);
+  } catch {
+    return null;
+  }
+}
+
 export class Detail {
   /** @type {Item | null | undefined} null if the key does not exist; undefined until it has been read */
   #item = undefined;
   /** @type {import('./keys_requests.js').Owned} */
   #owned = { keys: [], count: 0 };
-  /** @type {import('./keys_locks.js').Queue | null} */
-  #queue = null;
+  /** @type {import('./keys_lock_roles.js').Lock | null} */
+  #lock = null;
+  /** @type {{time: string | null, tries: number}} of the item's revision */
+  #change = { time: null, tries: 0 };
   /** @type {unknown} */
   #error = null;
   /** How the key was removed while it was shown. */
   #removal = '';
   #isOutdated = true;
   #isReading = false;
+  #isReadingMore = false;
   #readAt = -Infinity;
   #countAt = 0;
   /** @type {{action?: () => void} | null} from the user's own save until the key is read again, with a waiting click */
@@ -112,9 +134,11 @@ export class Detail {
         this.#owned = await readOwned(key, rootsOf(read), signal);
         this.#countAt = performance.now() + this.#owned.count * COUNT_MS_PER_KEY;
       }
-      this.#queue = item && isQueued(item) && covers(read, folderOf(key)) ? await readQueue(key, signal) : null;
+      if (item?.revision !== this.#item?.revision) this.#change = { time: null, tries: 0 };
+      if (item?.created !== this.#item?.created) this.#lock = null;
       this.#item = item;
       this.#error = null;
+      if (item) void this.#readMore(item, signal);
     } catch (error) {
       if (signal.aborted) this.#isOutdated = true;
       this.#error = error;
@@ -129,6 +153,26 @@ export class Detail {
   }
 
   /**
+   * Reads the lock and the time of the change. The value does not wait, because a silent node delays the lock.
+   * @param {Item} item
+   * @param {AbortSignal} signal
+   */
+  async #readMore(item, signal) {
+    if (this.#isReadingMore) return;
+    this.#isReadingMore = true;
+    const change = this.#change;
+    if (change.time === null && change.tries++ < TIME_TRIES) change.time = await readChangeTime(item.key, signal);
+    try {
+      const lock = await readLock(item, this.#context.rights.read, signal);
+      if (item.created === this.#item?.created) this.#lock = lock;
+    } catch (error) {
+      this.#error = error;
+    }
+    this.#isReadingMore = false;
+    if (!signal.aborted) this.#draw();
+  }
+
+  /**
    * A dialog that started from the revision before the user's own save would conflict with that save.
    * @param {() => void} action
    */
@@ -138,13 +182,17 @@ export class Detail {
   }
 
   #draw() {
+    keepingFocus(this.element, this.heading, () => this.#drawParts());
+  }
+
+  #drawParts() {
     const item = this.#item;
     const error = this.#error;
     // The frame says so if the node is away.
     const isWorthSaying = item !== undefined && error !== null && !(error instanceof ApiError && error.status === 0);
     update(this.#notices,
       isWorthSaying && notice('warning', 'This may be outdated. ', explain(error)),
-      item && describeLock(item, this.#queue));
+      this.#lock && describeLock(this.#lock));
     update(this.#absent, !item && this.#describeAbsence());
     this.#drawActions();
     this.#facts.hidden = this.#value.element.hidden = !item;
@@ -157,10 +205,13 @@ export class Detail {
     ]));
     if (!item) return;
     const owner = item.owner && (covers(this.#context.rights.read, item.owner) ? keyLink : keyName)(item.owner);
+    const { time } = this.#change;
     update(this.#facts,
       fact('Revision', String(item.revision)),
       fact('Created at revision', String(item.created)),
       fact('Version', String(item.version)),
+      time && fact('Changed', h('time', { datetime: time }, formatTime(time))),
+      item.user && fact('Changed by', item.user),
       item.ttlMs !== null && fact('TTL', durationText(item.ttlMs)),
       owner && fact('Owner', owner));
     update(this.#expiryCause, hasEtcdLease(item) ? 'with its etcd lease' : item.ttlMs === null && 'with its owner');
@@ -180,7 +231,7 @@ export class Detail {
   #drawActions() {
     const { key } = this;
     // The button that opened a dialog may be gone when it closes.
-    const keepFocus = () => document.activeElement === document.body && this.heading.focus();
+    const keepFocus = () => document.activeElement?.contains(this.element) && this.heading.focus();
     const onSaved = () => {
       this.#save = {};
       this.outdate();
@@ -193,7 +244,6 @@ export class Detail {
     });
     const showHistory = () => openHistory(key, this.#context, onSaved).addEventListener('close', keepFocus);
     const history = h('button', { class: 'button small', onclick: showHistory }, icon('clock'), 'History');
-    const hadFocus = this.#actions.contains(document.activeElement);
     if (this.#item === undefined) {
       update(this.#actions);
     } else if (!covers(this.#context.rights.write, key)) {
@@ -205,7 +255,6 @@ export class Detail {
         h('button', { class: 'button small', onclick: edit }, icon('edit'), 'Edit'),
         h('button', { class: 'button small danger', onclick: remove }, icon('trash'), 'Delete'));
     }
-    if (hadFocus && !this.#actions.contains(document.activeElement)) this.heading.focus();
   }
 
   #drawCountdown() {

@@ -1,94 +1,102 @@
-// Recognizes locks. The store has no such type, so this goes by the conventions of those who create them.
+// Shows a lock with its holder and its waiters, and warns of what a write would do to it.
 
-import { display, fromJson, toText, visible } from './bytes.js';
-import { h, icon } from './dom.js';
+import { visible } from './bytes.js';
+import { h, icon, notice } from './dom.js';
 import { formatCount, plural } from './format.js';
-import { folderOf, isSame, keyLink, keyName } from './keys_names.js';
-import { listRequest, resultsOf } from './keys_requests.js';
+import { readLock } from './keys_lock_roles.js';
+import { keyLink, keyName } from './keys_names.js';
 
+export { HeldLocks, hasEtcdLease } from './keys_lock_roles.js';
+
+/** @typedef {import('./keys_lock_roles.js').Lock} Lock */
+/** @typedef {import('./keys_lock_roles.js').Role} Role */
 /** @typedef {import('./keys_requests.js').Item} Item */
-/** @typedef {{keys: Uint8Array[], isWhole: boolean}} Queue The keys of an etcd lock, the holder's first. */
 
-const QUEUE_KEYS_MAX = 1000;
-const HOLDER_BYTES_MAX = 320;
-// The value that `consens lock` writes.
-const COMMAND_HOLDER = /^(.*), id [0-9a-f]{16}, process (\d+)$/;
-const LOCK_NAME = /(^|[/._-])(locks?|leader)($|[/._-])/i;
-const LEASE_NAME = /\/[0-9a-f]{1,16}$/;
-// The key with which `consens lock` takes its place among the clients of an etcd lock.
-const MARKER_NAME = /\/\.consens-lock$/;
+const KEYS_SHOWN = 20;
 
 /**
- * A key that expires without a TTL or an owner has a lease of etcd's API.
+ * What the deletion of a key does.
+ * @type {Record<Role, string>}
+ */
+const DELETIONS = {
+  command: "Deleting it stops the holder's program, and the next waiter gets the lock.",
+  semaphore: 'Deleting it stops the programs of all holders, and the next waiters get their seats.',
+  seat: "Deleting it stops the holder's program, and the next waiter gets the seat.",
+  holder: 'Deleting it gives the lock to the next waiter at once. The holder may go on working until it notices.',
+  waiter: 'Deleting it takes the waiter out of the queue.',
+  marker: "Deleting it lets a waiting client of etcd's API take the lock, which stops the holder's program.",
+  record: 'Deleting it lets the job run again in this period.',
+  awaited: 'Deleting it may let them succeed.',
+};
+
+/**
+ * What a new value does, where that is more than a new value. A key keeps its fencing token, and so its holder.
+ * @type {Partial<Record<Role, string>>}
+ */
+const OVERWRITES = {
+  semaphore: 'With another value, no new holder can start until all present ones have ended.',
+  record: 'This time decides whether the job runs again in this period.',
+  awaited: 'A new value may let them succeed.',
+};
+const HOLDER_STAYS = 'A new value releases nothing: the holder keeps running, but readers of the key get your value.';
+
+/** @param {Lock} lock */
+function describeWaiters({ waiters }) {
+  if (waiters === undefined) return '';
+  if (waiters === null) return ' The waiters could not be counted.';
+  const count = plural(waiters.count, 'waiter');
+  if (waiters.unreached > 0) return ` At least ${count}: not all nodes have reported.`;
+  return waiters.count > 0 ? ` ${count}.` : ' No waiters.';
+}
+
+/**
+ * @param {Uint8Array[]} keys
+ * @param {(key: Uint8Array) => HTMLElement} render
+ */
+function keyList(keys, render) {
+  return keys.length > 0 && h('ul', { class: 'owned' },
+    ...keys.slice(0, KEYS_SHOWN).map((key) => h('li', {}, render(key))),
+    keys.length > KEYS_SHOWN && h('li', { class: 'muted' }, `and ${formatCount(keys.length - KEYS_SHOWN)} more`));
+}
+
+/** @param {Lock} lock */
+export function describeLock(lock) {
+  const callers = [...new Set(lock.waiters?.callers)].sort().map((caller) => visible(caller));
+  return h('div', { class: 'notice info lock' }, icon('lock'), h('div', {},
+    h('p', {}, ...lock.headline, describeWaiters(lock)),
+    keyList(lock.keys ?? [], keyLink),
+    callers.length > 0 && h('p', { class: 'hint' }, `Waiting from ${callers.join(', ')}.`),
+    lock.hint && h('p', { class: 'hint' }, lock.hint)));
+}
+
+/**
+ * The warning for a dialog that deletes or overwrites the key. It never throws.
  * @param {Item} item
+ * @param {'delete' | 'overwrite'} action
+ * @param {{rights: {read: Uint8Array[]}, signal: AbortSignal}} context
+ * @returns {Promise<HTMLElement | null>} null if the key belongs to no lock
  */
-export function hasEtcdLease({ expiresAt, ttlMs, owner }) {
-  return expiresAt !== null && ttlMs === null && owner === null;
-}
-
-/**
- * Each client of an etcd lock or election creates the key NAME/LEASE, and `consens lock` a marker.
- * @param {Item} item
- */
-export function isQueued(item) {
-  const name = display(item.key);
-  return hasEtcdLease(item) ? LEASE_NAME.test(name) : item.owner !== null && MARKER_NAME.test(name);
-}
-
-/**
- * @param {Uint8Array} key for which isQueued() is true
- * @param {AbortSignal} signal
- * @returns {Promise<Queue | null>} null if the key has neighbors that belong to no lock
- */
-export async function readQueue(key, signal) {
-  const request = listRequest([{ prefix: folderOf(key), limit: QUEUE_KEYS_MAX }]);
-  const [{ items = [], more }] = await resultsOf(request, signal);
-  const keys = items.sort((a, b) => (a.created ?? 0) - (b.created ?? 0)).map((item) => fromJson(item.key ?? ''));
-  const isContender = (/** @type {string} */ name) => LEASE_NAME.test(name) || MARKER_NAME.test(name);
-  return keys.map((each) => display(each)).every(isContender) ? { keys, isWhole: !more } : null;
-}
-
-/**
- * @param {import('./dom.js').Child[]} headline
- * @param {string} detail
- */
-function lockNotice(headline, detail) {
-  const text = h('div', {}, h('p', {}, ...headline), h('p', { class: 'hint' }, detail));
-  return h('div', { class: 'notice info' }, icon('lock'), text);
-}
-
-/**
- * @param {Item} item
- * @param {Queue} queue
- */
-function describeQueue({ key }, { keys, isWhole }) {
-  const lock = keyName(folderOf(key).subarray(0, -1));
-  const rule = 'In an etcd lock or election, the oldest key is the holder.';
-  if (!isWhole) return lockNotice(['More than ', formatCount(QUEUE_KEYS_MAX), ' keys compete for ', lock, '.'], rule);
-  const place = keys.findIndex((each) => isSame(each, key));
-  if (place < 0) return null;
-  if (place === 0) return lockNotice(['Holds the lock ', lock, `, with ${plural(keys.length - 1, 'waiter')}.`], rule);
-  const headline = ['Waits for the lock ', lock, ', held by ', keyLink(keys[0]), '.'];
-  return lockNotice(headline, `Place ${formatCount(place)} of ${formatCount(keys.length - 1)} in the queue. ${rule}`);
-}
-
-/**
- * @param {Item} item
- * @param {Queue | null} queue
- * @returns {HTMLElement | null} null unless the key looks like a lock
- */
-export function describeLock(item, queue) {
-  if (queue) return describeQueue(item, queue);
-  const holder = item.expiresAt !== null && item.value.length <= HOLDER_BYTES_MAX && toText(item.value);
-  if (!holder) return null;
-  const token = `fencing token is ${item.created}.`;
-  const [, host, process] = COMMAND_HOLDER.exec(holder) ?? [];
-  if (process) {
-    const headline = ['Lock held by ', h('strong', {}, visible(host)), `, process ${process}.`];
-    const origin = "It was taken with consens lock, which first waits for earlier clients of etcd's API.";
-    return lockNotice(headline, `${origin} Its ${token}`);
+export async function lockWarning(item, action, { rights, signal }) {
+  try {
+    const lock = await readLock(item, rights.read, signal);
+    if (!lock) return null;
+    const effect = action === 'delete' ? DELETIONS[lock.role] : (OVERWRITES[lock.role] ?? HOLDER_STAYS);
+    const warning = notice('warning',
+      h('p', {}, ...lock.headline, describeWaiters(lock)), h('p', {}, h('strong', {}, effect)));
+    // A link would change the view behind the dialog.
+    for (const link of warning.querySelectorAll('a')) link.replaceWith(...link.childNodes);
+    return warning;
+  } catch {
+    return notice('warning', 'This key may be a lock that somebody holds. That could not be checked.');
   }
-  if (!LOCK_NAME.test(display(item.key))) return null;
-  const headline = ['Lock held by ', h('strong', {}, visible(holder)), '.'];
-  return lockNotice(headline, `Its name and its expiry suggest a lock, whose value names the holder. Its ${token}`);
+}
+
+/**
+ * The warning for a dialog that deletes a prefix.
+ * @param {Uint8Array[]} names of its locks, from HeldLocks
+ */
+export function locksWarning(names) {
+  return names.length > 0 && notice('warning',
+    h('strong', {}, `This releases ${plural(names.length, 'held lock')}:`), keyList(names, keyName),
+    h('p', {}, 'The next waiters get them. A program under consens lock is stopped; any other may go on working.'));
 }
