@@ -1,6 +1,6 @@
 // Shows a value as text, indented JSON or hex. Only its beginning is shown, and a download has all of it.
 
-import { display, hex, toText, visible } from './bytes.js';
+import { hex, toText, visible } from './bytes.js';
 import { fill, h, icon } from './dom.js';
 import { formatBytes } from './format.js';
 import { findJsonError, indentedTokens } from './keys_json.js';
@@ -12,7 +12,8 @@ const SHOWN_CHARACTERS = 32_768;
 const SHOWN_HEX_BYTES = 4096;
 // A line of 16 bytes in hex would not fit.
 const NARROW = matchMedia('(max-width: 1100px)');
-const FILE_NAME_CHARACTERS = 100;
+// Most file systems allow 255.
+const FILE_NAME_BYTES = 200;
 const DOWNLOAD_MS = 60_000;
 
 /**
@@ -82,11 +83,23 @@ export function saveFile(name, parts) {
 }
 
 /**
+ * The end of a key, as text for the name of a file.
+ * @param {Uint8Array} key
+ */
+export function fileNameText(key) {
+  return new TextDecoder().decode(key.subarray(-FILE_NAME_BYTES)).replace(/[\p{C}\ufffd]+/gu, '_');
+}
+
+/**
+ * A browser drops the first dot of a name, so app/.env is saved as app.env.
  * @param {Uint8Array} key
  * @param {Uint8Array} value
  */
 export function download(key, value) {
-  saveFile((display(key).split('/').findLast(Boolean) ?? 'value').slice(0, FILE_NAME_CHARACTERS), [value]);
+  const names = fileNameText(key).split('/').filter(Boolean);
+  const name = names.pop() ?? 'value';
+  const folder = names.pop()?.replace(/^\.+/, '') || 'value';
+  saveFile(name.startsWith('.') ? folder + name : name, [value]);
 }
 
 /** @param {() => void} onclick */
