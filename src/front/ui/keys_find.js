@@ -1,17 +1,37 @@
 // Finds keys by a part of their name. A node has no index for this, so the page lists the names, in bounded steps.
+// A watch then keeps the result current. Without one, the result says that it may be outdated.
 
 import { explain } from './api.js';
-import { fromJson, toText } from './bytes.js';
-import { fill, h } from './dom.js';
+import { compare, fromJson, toText } from './bytes.js';
+import { fill, h, update } from './dom.js';
+import { keepingFocus } from './focus.js';
 import { formatCount, plural } from './format.js';
-import { keyName } from './keys_names.js';
+import { isSame, keyName } from './keys_names.js';
 import { readNames } from './keys_requests.js';
+import { watch } from './keys_watch.js';
+
+/** @typedef {import('./keys_requests.js').Listed & {revision: number}} Change */
+/** @typedef {import('./keys_requests.js').Result & {revision: number}} Page */
+
+/**
+ * @typedef {object} Search
+ * @property {Uint8Array[]} prefixes those that are not yet searched to their end
+ * @property {{last?: Uint8Array, revision: number}[]} pages the last page of a prefix has no last key
+ * @property {{keys: number, revision: number} | null} count
+ * @property {number} searched keys
+ * @property {Uint8Array[]} found in the order of the list
+ * @property {number} foundMax ends the step
+ * @property {boolean} hasMissed some changes were not applied
+ */
 
 const PAGE_KEYS = 10_000;
 // Typing starts the first step, and only a click the longer ones.
 const FIRST_STEP_PAGES = 10;
 const STEP_PAGES = 100;
 const STEP_MATCHES = 200;
+// The search starts after the watch, so that no change falls between them, unless the watch takes this long.
+const WATCH_WAIT_MS = 2000;
+const PENDING_CHANGES_MAX = 100_000;
 const LOSSY = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /**
@@ -36,20 +56,32 @@ function matcherOf(part) {
   };
 }
 
-export class Finder {
-  #status = h('span', { role: 'status' });
-  #more = h('button', { class: 'button small', onclick: () => void this.#step(STEP_PAGES) }, 'Search further');
-  #list = h('ul', { 'aria-label': 'Found keys' });
-  element = h('div', { class: 'finder' }, h('div', { class: 'row' }, this.#status, this.#more), this.#list);
+/** @param {Search} search */
+function summaryOf({ prefixes, count, searched, found }) {
+  if (!count) return '';
+  const start = `Found ${found.length > 0 ? formatCount(found.length) : 'none'}`;
+  if (prefixes.length === 0) return `${start} in ${plural(searched, 'key')}.`;
+  // Keys may have been added since the count.
+  const total = count.keys > searched ? ` of ${formatCount(count.keys)}` : '';
+  return `${start} in the first ${formatCount(searched)}${total} keys.`;
+}
 
-  /** @type {Uint8Array | undefined} the last key that was searched under the first of the prefixes */
-  #after;
-  /** @type {number | null} */
-  #total = null;
-  #searched = 0;
-  #found = 0;
+export class Finder {
+  #status = h('span', { role: 'status', tabindex: -1 });
+  #more = h('button', { class: 'button small', onclick: () => void this.#step(STEP_PAGES) }, 'Search further');
+  #again = h('button', { class: 'button small', onclick: () => this.#start() }, 'Search again');
+  #list = h('ul', { 'aria-label': 'Found keys' });
+  element = h('div', { class: 'finder' },
+    h('div', { class: 'row' }, this.#status, h('div', { class: 'row' }, this.#again, this.#more)), this.#list);
+
+  /** @type {Search | null} null until it starts */
+  #search = null;
+  /** @type {Change[] | null} those that arrive during a step, which may or may not have seen them; else null */
+  #pending = null;
+  #isWatching = false;
+  #wasSettled = false;
+  #failure = '';
   #selected = '';
-  /** Those that are not yet searched to their end. */
   #prefixes;
   #matches;
   #addressOf;
@@ -62,15 +94,36 @@ export class Finder {
    * @param {AbortSignal} signal
    */
   constructor(prefixes, part, addressOf, signal) {
-    this.#prefixes = [...prefixes];
+    this.#prefixes = prefixes;
     this.#matches = matcherOf(part);
     this.#addressOf = addressOf;
     this.#signal = signal;
-    void this.#step(FIRST_STEP_PAGES);
+    // A page has only one watch.
+    if (prefixes.length > 1) {
+      this.#start();
+      return;
+    }
+    const begin = () => this.#search ?? this.#start();
+    const setWatching = (/** @type {boolean} */ isWatching) => {
+      this.#isWatching = isWatching;
+      begin();
+      this.#draw();
+    };
+    setTimeout(begin, WATCH_WAIT_MS);
+    this.#draw();
+    void watch(prefixes[0], {
+      onStart: () => setWatching(true),
+      onWait: () => setWatching(false),
+      onBreak: () => setWatching(false),
+      onGap: () => {
+        if (this.#search) this.#search.hasMissed = true;
+      },
+      onChanges: (revision, changes) => this.#take(changes.map((change) => ({ ...change, revision }))),
+    }, signal);
   }
 
   focus() {
-    this.#list.querySelector('a')?.focus();
+    (this.#list.querySelector('a') ?? this.#status).focus();
   }
 
   /** @param {Uint8Array | null} key */
@@ -79,62 +132,125 @@ export class Finder {
     for (const link of this.#list.querySelectorAll('a')) link.ariaCurrent = String(link.hash === this.#selected);
   }
 
+  #start() {
+    const prefixes = [...this.#prefixes];
+    const hasMissed = !this.#isWatching;
+    this.#search = { prefixes, pages: [], count: null, searched: 0, found: [], foundMax: 0, hasMissed };
+    fill(this.#list);
+    void this.#step(FIRST_STEP_PAGES);
+  }
+
   /** @param {number} pages */
   async #step(pages) {
-    const foundMax = this.#found + STEP_MATCHES;
-    let failure = '';
-    this.#more.hidden = true;
-    this.#status.ariaBusy = 'true';
+    const search = this.#search;
+    if (!search) return;
+    search.foundMax = search.found.length + STEP_MATCHES;
+    this.#failure = '';
+    this.#pending = [];
     try {
-      this.#total ??= await this.#count();
-      for (let page = 0; page < pages && this.#prefixes.length > 0 && this.#found < foundMax; page++) {
-        fill(this.#status, this.#summary(), ' Searching…');
-        await this.#searchPage(foundMax);
+      this.#draw();
+      search.count ??= await this.#count();
+      for (let page = 0; page < pages && search.prefixes.length > 0 && search.found.length < search.foundMax; page++) {
+        this.#draw();
+        await this.#searchPage(search);
       }
     } catch (error) {
-      failure = ` The search has stopped. ${explain(error)}`;
+      this.#failure = ` The search has stopped. ${explain(error)}`;
     }
-    fill(this.#status, this.#summary(), failure);
-    this.#status.ariaBusy = 'false';
-    this.#more.hidden = this.#prefixes.length === 0;
+    const changes = this.#pending;
+    this.#pending = null;
+    this.#take(changes);
   }
 
   async #count() {
-    let total = 0;
+    const sum = { keys: 0, revision: 0 };
+    const page = { limit: 1, count: true };
     for (const prefix of this.#prefixes) {
-      const { count = 0 } = await readNames(prefix, { limit: 1, count: true }, this.#signal);
-      total += count;
+      const { count = 0, revision } = /** @type {Page} */ (await readNames(prefix, page, this.#signal));
+      sum.keys += count;
+      sum.revision = revision;
     }
-    return total;
+    return sum;
   }
 
-  /** @param {number} foundMax */
-  async #searchPage(foundMax) {
-    const page = { after: this.#after, limit: PAGE_KEYS };
-    const { items = [], more } = await readNames(this.#prefixes[0], page, this.#signal);
+  /** @param {Search} search */
+  async #searchPage(search) {
+    const [prefix] = search.prefixes;
+    const page = { after: search.pages.at(-1)?.last, limit: PAGE_KEYS };
+    const { items = [], more, revision } = /** @type {Page} */ (await readNames(prefix, page, this.#signal));
     let at = 0;
-    for (; at < items.length && this.#found < foundMax; at++) {
+    for (; at < items.length && search.found.length < search.foundMax; at++) {
       const { key = '' } = items[at];
-      if (this.#matches(key)) this.#add(fromJson(key));
+      if (this.#matches(key)) this.#setFound(search, fromJson(key), true);
     }
-    this.#searched += at;
-    this.#after = more || at < items.length ? fromJson(items[at - 1].key ?? '') : undefined;
-    if (!this.#after) this.#prefixes.shift();
+    search.searched += at;
+    const last = more || at < items.length ? fromJson(items[at - 1].key ?? '') : undefined;
+    search.pages.push({ last, revision });
+    if (!last) search.prefixes.shift();
   }
 
-  /** @param {Uint8Array} key */
-  #add(key) {
+  /**
+   * Applies each creation and deletion that is newer than the page which covers its key.
+   * @param {Change[]} changes
+   */
+  #take(changes) {
+    const search = this.#search;
+    if (!search) return;
+    if (this.#pending) {
+      search.hasMissed ||= this.#pending.length > PENDING_CHANGES_MAX;
+      if (!search.hasMissed) for (const change of changes) this.#pending.push(change);
+      return;
+    }
+    keepingFocus(this.element, this.#status, () => {
+      for (const { key: name = '', version, reason, revision } of changes) {
+        // A busy prefix must not fill the page.
+        search.hasMissed ||= search.found.length >= search.foundMax + STEP_MATCHES;
+        if (search.hasMissed || (!reason && version !== 1)) continue;
+        const key = fromJson(name);
+        const page = search.pages.find(({ last }) => !last || compare(key, last) <= 0);
+        if (search.count && revision > search.count.revision) search.count.keys += reason ? -1 : 1;
+        if (!page || revision <= page.revision) continue;
+        search.searched += reason ? -1 : 1;
+        if (this.#matches(name)) this.#setFound(search, key, !reason);
+      }
+    });
+    this.#draw();
+  }
+
+  /**
+   * @param {Search} search
+   * @param {Uint8Array} key
+   * @param {boolean} exists
+   */
+  #setFound({ found }, key, exists) {
+    const at = found.findLastIndex((each) => compare(each, key) < 0) + 1;
+    if (exists === (at < found.length && isSame(found[at], key))) return;
+    if (!exists) {
+      found.splice(at, 1);
+      this.#list.children[at].remove();
+      return;
+    }
     const href = this.#addressOf(key);
-    this.#list.append(h('li', {}, h('a', { href, 'aria-current': String(href === this.#selected) }, keyName(key))));
-    this.#found++;
+    const link = h('a', { href, 'aria-current': String(href === this.#selected) }, keyName(key));
+    found.splice(at, 0, key);
+    this.#list.insertBefore(h('li', {}, link), this.#list.children.item(at));
   }
 
-  #summary() {
-    if (this.#total === null) return '';
-    const found = `Found ${this.#found > 0 ? formatCount(this.#found) : 'none'}`;
-    if (this.#prefixes.length === 0) return `${found} in ${plural(this.#searched, 'key')}. The search is complete.`;
-    // Keys may have been added since the count.
-    const total = this.#total > this.#searched ? ` of ${formatCount(this.#total)}` : '';
-    return `${found} in the first ${formatCount(this.#searched)}${total} keys.`;
+  #draw() {
+    const search = this.#search;
+    const isBusy = !search || this.#pending !== null;
+    const isStale = !isBusy && search.pages.length > 0 && (search.hasMissed || !this.#isWatching);
+    const isComplete = search?.prefixes.length === 0;
+    let state = isComplete ? ' The search is complete.' : '';
+    if (isStale) state = ' Keys may have been added or deleted since.';
+    keepingFocus(this.element, this.#status, () => {
+      update(this.#status, search && summaryOf(search), isBusy ? ' Searching…' : this.#failure || state);
+      this.#status.ariaBusy = String(isBusy);
+      // On a busy prefix, the number of keys changes too often to be announced.
+      this.#status.ariaLive = isBusy || isStale || this.#failure || !this.#wasSettled ? 'polite' : 'off';
+      this.#wasSettled = !isBusy;
+      this.#more.hidden = isBusy || isComplete;
+      this.#again.hidden = !isStale;
+    });
   }
 }

@@ -42,6 +42,11 @@ export const PAGE_ENTRIES = 200;
 const FOLDERS_PER_REQUEST = 8;
 // Keys that arrive above the rows on the screen push the others down. Those beyond this distance are dropped.
 const ENTRIES_AHEAD_MAX = 5000;
+// A node cannot list backwards, so the way to a linked key leads through all entries before it.
+const SEEK_PAGE_ENTRIES = 2000;
+const SEEK_ENTRIES_MAX = 100_000;
+// A watch reports no new TTL, and may be refused, or held back by a proxy.
+const POLL_MS = 5000;
 const REFRESH_MS = 500;
 const RETRY_MS = 2000;
 
@@ -61,6 +66,11 @@ function newFolder(prefix) {
  * @param {number} listedAt
  */
 function merge(folder, from, { items = [], more = false }, listedAt) {
+  // All rows on the screen are gone. Those above them are probably gone too, and must not take their place.
+  if (items.length === 0 && from > 0 && from + 1 < folder.entries.length) {
+    Object.assign(folder, { entries: [], hasMore: true });
+    return;
+  }
   const entries = items.map((item) => {
     const name = fromJson(item.key ?? item.prefix ?? '');
     const isFolder = item.key === undefined;
@@ -79,6 +89,8 @@ export class Listing {
   rows = [];
   /** @type {unknown} why the last request failed; null if it did not */
   error = null;
+  /** @type {Uint8Array | null} the open folders are listed up to this key, even off the screen */
+  sought = null;
 
   /** @type {Map<string, Folder>} the open folders below the root, by the id of their entry */
   #open = new Map();
@@ -100,6 +112,8 @@ export class Listing {
     this.root = newFolder(prefix);
     this.#onChange = onChange;
     this.#signal = signal;
+    const poll = setInterval(() => document.hidden || this.outdate(), POLL_MS);
+    signal.addEventListener('abort', () => clearInterval(poll));
     this.#flatten();
   }
 
@@ -137,7 +151,8 @@ export class Listing {
   /** @param {Row[]} rows those on the screen, which are loaded and kept current */
   show(rows) {
     this.#onScreen = rows;
-    if (!this.error && rows.some((row) => !row.entry && row.folder.hasMore)) void this.#load();
+    const isIncomplete = rows.some((row) => !row.entry && row.folder.hasMore) || this.#folderToSeek();
+    if (!this.error && isIncomplete) void this.#load();
     else this.#schedule();
   }
 
@@ -148,6 +163,16 @@ export class Listing {
       if (performance.now() < this.#refreshAt) this.#schedule();
       else void this.#load();
     }, this.#refreshAt - performance.now());
+  }
+
+  /** An open folder that has the sought key, and is not yet listed that far. */
+  #folderToSeek() {
+    const key = this.sought;
+    return key && [this.root, ...this.#open.values()].find(({ prefix, entries, hasMore }) => {
+      const last = entries.at(-1);
+      const isPassed = last && (compare(last.name, key) >= 0 || (last.isFolder && startsWith(key, last.name)));
+      return hasMore && !isPassed && startsWith(key, prefix) && entries.length < SEEK_ENTRIES_MAX;
+    });
   }
 
   /** The first index to list in each folder. */
@@ -168,13 +193,15 @@ export class Listing {
 
   async #load() {
     if (this.#isLoading || this.#signal.aborted) return;
-    const wanted = this.#wanted();
+    const seeking = this.#folderToSeek();
+    /** @type {[Folder, number][]} */
+    const wanted = seeking ? [[seeking, seeking.entries.length]] : this.#wanted();
+    // A long page of the longest keys may exceed the node's limit.
+    const limit = seeking?.entries.length && !this.error ? SEEK_PAGE_ENTRIES : PAGE_ENTRIES;
     if (wanted.length === 0) return;
     this.#isLoading = true;
     const listedAt = this.#clock;
-    const pages = wanted.map(([{ prefix, entries }, from]) => {
-      return { prefix, after: entries[from - 1]?.name, limit: PAGE_ENTRIES };
-    });
+    const pages = wanted.map(([{ prefix, entries }, from]) => ({ prefix, after: entries[from - 1]?.name, limit }));
     try {
       const results = await resultsOf(listRequest(pages), AbortSignal.any([this.#signal, connection.unchanged]));
       wanted.forEach(([folder, from], at) => merge(folder, from, results[at], listedAt));

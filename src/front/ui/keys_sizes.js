@@ -3,7 +3,7 @@
 import { explain, send } from './api.js';
 import { fromJson, toText } from './bytes.js';
 import { fill, h, notice, openDialog } from './dom.js';
-import { formatBytes, formatCount, plural } from './format.js';
+import { formatBytes, formatCount, formatTime, plural } from './format.js';
 import { address, isSame, keyAddress, keyName } from './keys_names.js';
 import { exportRequest } from './keys_requests.js';
 
@@ -80,11 +80,13 @@ export async function openSizes(prefix) {
     h('div', { class: 'actions' }, h('button', { class: 'button', onclick: close }, 'Close')));
   dialog.addEventListener('close', () => life.abort());
   const total = (/** @type {Sizes} */ { keys, bytes }) => `${formatBytes(bytes)} in ${plural(keys, 'key')}`;
+  const start = new Date().toISOString();
   try {
     const sizes = await measure(prefix, (so) => fill(summary, `Reading… ${total(so)}`), life.signal);
     fill(summary, total(sizes), ...(prefix.length > 0 ? [' under ', keyName(prefix)] : []), '.',
       sizes.groups > ROWS_MAX && ` These are the largest ${ROWS_MAX} of ${formatCount(sizes.groups)} entries.`);
     fill(result, sizes.keys > 0 && table(sizes, close));
+    result.after(h('p', { class: 'hint' }, `Measured at ${formatTime(start)}. Later changes are not included.`));
   } catch (error) {
     fill(summary);
     fill(result, notice('error', explain(error)));

@@ -1,8 +1,9 @@
 // The tree of keys, with the keyboard of the ARIA tree pattern. Only the rows on the screen are elements.
 
 import { ApiError, explain } from './api.js';
-import { display } from './bytes.js';
+import { display, startsWith } from './bytes.js';
 import { emptyState, h, icon, notice, update } from './dom.js';
+import { keepingFocus } from './focus.js';
 import { durationText } from './format.js';
 import { Listing } from './keys_listing.js';
 import { address, folderOf, foldersOf, idOf } from './keys_names.js';
@@ -59,7 +60,7 @@ function contentOf({ entry, folder, index }) {
 export class Tree {
   #rows = h('div', { class: 'tree-rows', role: 'none' });
   #tree = h('div', { class: 'tree', role: 'tree', tabindex: 0, 'aria-label': 'Keys' }, this.#rows);
-  #message = h('div', { class: 'tree-message', role: 'status' });
+  #message = h('div', { class: 'tree-message', role: 'status', tabindex: -1 });
   element = h('div', { class: 'tree-frame' }, this.#message, this.#tree);
 
   /** @type {Map<string, HTMLElement>} */
@@ -69,7 +70,6 @@ export class Tree {
   /** The index of the row that has the keyboard's focus. */
   #active = 0;
   #selectedId = '';
-  #mustReveal = false;
   #elementCount = 0;
   #prefix;
 
@@ -83,15 +83,15 @@ export class Tree {
     this.#tree.addEventListener('scroll', () => this.#draw());
     this.#tree.addEventListener('keydown', (event) => this.#onKey(event));
     this.#tree.addEventListener('click', (event) => this.#onClick(event));
-    this.#tree.addEventListener('wheel', () => (this.#mustReveal = false), { passive: true });
-    const resize = new ResizeObserver(() => this.#draw());
+    this.#tree.addEventListener('wheel', () => (this.listing.sought = null), { passive: true });
+    const resize = new ResizeObserver(() => this.#reveal());
     resize.observe(this.#tree);
     signal.addEventListener('abort', () => resize.disconnect());
     this.#onRows();
   }
 
   focus() {
-    this.#tree.focus();
+    (this.element.classList.contains('bare') ? this.#message : this.#tree).focus();
   }
 
   /**
@@ -100,7 +100,7 @@ export class Tree {
    */
   select(key) {
     this.#selectedId = key ? `key:${idOf(key)}` : '';
-    this.#mustReveal = key !== null;
+    this.listing.sought = key && startsWith(key, this.#prefix) ? key : null;
     const folders = key ? foldersOf(key).filter((folder) => folder.length > this.#prefix.length) : [];
     this.listing.open(folders.slice(0, REVEALED_LEVELS_MAX));
   }
@@ -120,10 +120,23 @@ export class Tree {
     this.#drawn = rows;
     this.#rows.style.height = `${rows.length * ROW_PX}px`;
     if (shift !== 0) this.#tree.scrollTop = scrollTop + shift * ROW_PX;
-    this.#drawMessage();
-    const selected = this.#mustReveal ? rows.findIndex((row) => row.id === this.#selectedId) : -1;
-    if (selected < 0) this.#draw();
-    else this.#moveTo(selected);
+    keepingFocus(this.element, this.#message, () => this.#drawMessage());
+    if (document.activeElement === this.#message) this.focus();
+    this.#reveal();
+  }
+
+  /** Draws the rows. A selected key that is off the screen comes to its middle, once it is listed. */
+  #reveal() {
+    const { scrollTop, clientHeight } = this.#tree;
+    const isDue = this.listing.sought !== null && clientHeight > 0;
+    const index = isDue ? this.#drawn.findIndex((row) => row.id === this.#selectedId) : -1;
+    if (index < 0) {
+      this.#draw();
+      return;
+    }
+    const top = index * ROW_PX;
+    if (top + ROW_PX <= scrollTop || top >= scrollTop + clientHeight) this.#tree.scrollTop = top - clientHeight / 2;
+    this.#moveTo(index);
   }
 
   #drawMessage() {
@@ -188,7 +201,7 @@ export class Tree {
 
   /** @param {number} index */
   #moveTo(index) {
-    this.#mustReveal = false;
+    this.listing.sought = null;
     this.#active = Math.max(0, Math.min(index, this.#drawn.length - 1));
     const top = this.#active * ROW_PX;
     const { scrollTop, clientHeight } = this.#tree;
