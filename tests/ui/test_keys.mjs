@@ -1,9 +1,11 @@
 // The keys view: its tree, a key, the feed, and rights. test_keys_write.mjs has the writes.
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
-import { button, pane, row, runCurl, sharedNode, stored, transact } from './keys_support.mjs';
+import { program } from './cluster.mjs';
+import { button, dialog, pane, row, runCurl, sharedNode, stored, transact } from './keys_support.mjs';
 import { screenshot, test, until } from './rig.mjs';
 
 const labels = (page) => page.locator('.tree-label').allTextContents();
@@ -97,7 +99,7 @@ test('keys: a value is shown exactly, never as markup, and only up to a limit', 
     };
     await shows('{"a":12345678901234567890,"a":[1.0, { }],"s":"\\",{"}',
         '{\n  "a": 12345678901234567890,\n  "a": [\n    1.0,\n    {}\n  ],\n  "s": "\\",{"\n}');
-    await shows(`${markup}\r\n\u202e`, `${markup}\\x0d\n\\u{202e}`);
+    await shows(`${markup}\r\n\u202e`, `${markup}\\x{0d}\n\\u{202e}`);
     assert.equal(await page.locator('main img').count(), 0);
     await shows(Buffer.from([0xff, 0x41]), `0000  ${'ff 41'.padEnd(48)} ·A\n`);
     assert.ok(await button(page, 'Text').isDisabled());
@@ -129,6 +131,80 @@ test('keys: a lock shows its holder, counts down, is renewed, and expires with i
     await node.must('POST', '/ttl/job?touch&ttl=1ms');
     await page.getByText('This key has expired').waitFor();
     await page.locator('.feed li', { hasText: /deleted.*ttl\/part with its owner/ }).waitFor();
+});
+
+test('keys: the waiters of consens lock show, whichever nodes they wait on', async (rig) => {
+    const cluster = await rig.sharedCluster({ nodes: 3 });
+    const [first, second, third] = cluster.nodes;
+    const lock = async (job, ...words) => {
+        const options = { cwd: cluster.directory, env: { PATH: process.env.PATH }, stdio: 'ignore', timeout: 60_000 };
+        const child = spawn(program, ['lock', ...words, '--config', 'consens.cfg', '--', 'sh', '-c', job], options);
+        return (await once(child, 'exit'))[0];
+    };
+    const exists = (key) => until(async () => await stored(first, key) !== null);
+    const holders = [lock('sleep 60', 'w/one', '--value', 'db1:80'), lock('sleep 60', 'w/pool', '--holders', '1')];
+    await exists('w/one');
+    await until(async () => (await first.must('GET', '/w/pool.holders/')).bytes.length > 0);
+    const waiters = [lock('true', 'w/one', '--every', '1d'), lock('true', 'w/pool', '--holders', '1')];
+    const polls = [second, third].map((node) => {
+        return node.must('PUT', '/w/one?wait=60s&ttl=1ms', { headers: { 'If-None-Match': '*' } });
+    });
+    const page = await rig.open(first, '#/keys?prefix=w/&key=w/one');
+    rig.allow(/status of 404/);
+    await page.getByText('Lock held by db1:80. 3 waiters.').waitFor();
+    await page.getByText('Waiting from 127.0.0.1.').waitFor();
+    await pane(page).locator('time').waitFor();
+    await screenshot(page, 'keys-waiters');
+    const warns = async (name, text) => {
+        await button(page, name).click();
+        await dialog(page).getByText(text).waitFor();
+        await screenshot(page, `keys-waiters-${name}`);
+        await button(dialog(page), 'Cancel').click();
+    };
+    await warns('Delete', "Deleting it stops the holder's program, and the next waiter gets the lock.");
+    await warns('Edit', 'A new value releases nothing');
+    await warns('Delete prefix', 'This releases 3 held locks:');
+    await row(page, /^pool TTL/).click();
+    await page.getByText('Semaphore with 1 of 1 seats held. 1 waiter.').waitFor();
+    await page.locator('.lock').getByRole('link').click();
+    await page.getByText(/^Seat held by .*, process \d+\. 1 waiter\.$/).waitFor();
+
+    await first.must('DELETE', '/w/?recurse');
+    assert.deepEqual(await Promise.all([...holders, ...waiters]), [3, 3, 0, 0]);
+    await Promise.all(polls);
+    await page.goto(`${first.url}/-/ui/#/keys?key=w/one.last`);
+    await page.getByText('The periodic job w/one last succeeded at').waitFor();
+});
+
+test('keys: the tree scrolls to a linked key, however far down it is', async (rig) => {
+    const node = await sharedNode(rig);
+    const names = Array.from({ length: 900 }, (_, at) => `n${1000 + at}`);
+    await transact(node, names.map((name) => ['put', `far/${name}`, '']));
+    await transact(node, names.map((name) => ['put', `far/n1700/${name}`, '']));
+    const page = await rig.open(node, '#/keys?prefix=far/&key=far/n1700/n1500');
+    const selected = page.getByRole('treeitem', { selected: true });
+    await until(async () => {
+        const [frame, box] = [await page.getByRole('tree').boundingBox(), await selected.boundingBox()];
+        return box.y >= frame.y && box.y + box.height <= frame.y + frame.height;
+    });
+    assert.equal(await selected.textContent(), 'n1500');
+
+    rig.allow(/status of 404/);
+    await page.getByRole('tree').focus();
+    await node.must('DELETE', '/far/?recurse');
+    await page.locator(':focus', { hasText: 'No key has this prefix' }).waitFor();
+});
+
+test('keys: a download has a readable name', async (rig) => {
+    const node = await sharedNode(rig);
+    await transact(node, [['put', 'настройки/.env', 'A=1']]);
+    const page = await rig.open(node, '#/keys?prefix=настройки/&key=настройки/.env');
+    const nameOf = async (name) => {
+        const [download] = await Promise.all([page.waitForEvent('download'), button(page, name).click()]);
+        return download.suggestedFilename();
+    };
+    assert.equal(await nameOf('Download'), 'настройки.env');
+    assert.match(await nameOf('Export'), /^настройки-revision-\d+\.jsonl$/);
 });
 
 test('keys: the feed pauses, resumes after a break, and says when it has skipped', async (rig) => {
@@ -183,13 +259,23 @@ test('keys: an etcd lock shows its holder and its queue', async (rig) => {
     }
     const page = await rig.open(node, '#/keys?key=job/aa');
     await page.getByText('Waits for the lock job, held by job/bb.').getByRole('link').click();
-    await page.getByText('Holds the lock job, with 1 waiter.').waitFor();
+    await page.getByText('Holds the lock job. 1 waiter.').waitFor();
     await page.getByText('with its etcd lease').waitFor();
 
     await cluster.command('put', 'job', 'held', '--ttl', '1m');
     await cluster.command('put', 'job/.consens-lock', '60000', '--owner', 'job');
     const marker = await rig.open(node, '#/keys?key=job/.consens-lock');
     await marker.getByText('Waits for the lock job, held by job/bb.').waitFor();
+    await marker.goto(`${node.url}/-/ui/#/keys?key=job`);
+    await marker.getByText('Lock held by job/bb. 2 waiters.').waitFor();
+
+    await node.must('PUT', '/host');
+    await node.must('PUT', '/job/part?owner=host');
+    await marker.goto(`${node.url}/-/ui/#/keys?prefix=job/`);
+    await button(marker, 'Export').click();
+    await marker.getByText('2 keys have an owner outside this prefix: job, host').waitFor();
+    await marker.getByText("2 keys have a lease of etcd's API.").waitFor();
+    await screenshot(marker, 'keys-export-ties');
 });
 
 test('keys: a token sees only its prefixes, and may write only where it has the right', async (rig) => {
@@ -205,6 +291,7 @@ test('keys: a token sees only its prefixes, and may write only where it has the 
     await page.getByRole('link', { name: 'k-ro/' }).click();
     await row(page, 'a').click();
     await pane(page).getByText('read-only').waitFor();
+    await pane(page).getByText('Changed byadmin').waitFor();
     assert.equal(await button(page, 'Edit').count(), 0);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 360));
     assert.ok(!(await page.content()).includes(token));

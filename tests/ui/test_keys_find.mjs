@@ -1,7 +1,7 @@
 // Finding keys by a part of their name, and telling similar names apart.
 import assert from 'node:assert/strict';
 import { button, pane, row, sharedNode, transact } from './keys_support.mjs';
-import { test, until } from './rig.mjs';
+import { screenshot, test, until } from './rig.mjs';
 
 const found = (page) => page.getByRole('list', { name: 'Found keys' }).getByRole('link');
 const hasFound = (page, expected) => until(async () => assert.deepEqual(await found(page).allTextContents(), expected));
@@ -11,7 +11,7 @@ const putAll = (node, keys) => transact(node, keys.map((key) => ['put', key, 'it
 test('find: a part matches anywhere in a name, and the address keeps the search', async (rig) => {
     const node = await sharedNode(rig);
     await putAll(node, ['find/a/Needle', 'find/hay', 'find/needle ', { base64: btoa('find/\xffneedle') }]);
-    const all = ['find/a/Needle', 'find/needle\\x20', 'find/\\xffneedle'];
+    const all = ['find/a/Needle', 'find/needle\\x{20}', 'find/\\x{ff}needle'];
     const page = await rig.open(node, '#/keys?prefix=needle');
     await page.getByRole('link', { name: 'Find it anywhere in a name' }).click();
     await hasFound(page, all);
@@ -23,12 +23,42 @@ test('find: a part matches anywhere in a name, and the address keeps the search'
     await pane(page).getByText('its value').waitFor();
     await page.reload();
     await hasFound(page, all);
-    for (const [part, key] of [['e ', all[1]], ['\\xff', all[2]]]) {
+    for (const [part, key] of [['e ', all[1]], ['\\x{ff}', all[2]]]) {
         await page.getByLabel('Contains').fill(part);
         await hasFound(page, [key]);
     }
     await page.getByLabel('Contains').fill('');
     await row(page, 'hay').waitFor();
+});
+
+test('find: the result follows changes, or says that it does not', async (rig) => {
+    const node = await sharedNode(rig);
+    await putAll(node, ['live/a-db', 'live/c-db', 'live/web']);
+    const page = await rig.open(node, '#/keys?prefix=live/&find=db');
+    await says(page, 'Found 2 in 3 keys. The search is complete.');
+    await found(page).first().focus();
+    await putAll(node, ['live/b-db', 'live/c-db', 'live/mail']);
+    await node.must('DELETE', '/live/a-db');
+    await hasFound(page, ['live/b-db', 'live/c-db']);
+    await page.locator(':focus', { hasText: 'Found 2 in 4 keys. The search is complete.' }).waitFor();
+
+    await putAll(node, Array.from({ length: 500 }, (_, at) => `live/db${at}`));
+    await page.getByText('Keys may have been added or deleted since.').waitFor();
+    await button(page, 'Search again').click();
+    await says(page, 'Found 200 in the first 200 of 504 keys.');
+});
+
+test('names: text stays text, and every key can be typed back as it is shown', async (rig) => {
+    const node = await sharedNode(rig);
+    const plain = [String.raw`C:\x64\bin`, String.raw`C:\x86\bin`, String.raw`\\server\share`, 'end\\'];
+    const odd = new Map([['\\x{41}', '\\x{5c}x{41}'], ['\\\xff', '\\\\x{ff}'], ['\xff\\u{41}', '\\x{ff}\\x{5c}u{41}']]);
+    const names = [...plain.map((name) => [name, name]), ...odd];
+    await putAll(node, names.map(([name]) => ({ base64: btoa(`typed/${name}`) })));
+    const page = await rig.open(node, '#/keys?prefix=typed/');
+    for (const [, shown] of names) {
+        await page.getByLabel('Contains').fill(`typed/${shown}`);
+        await hasFound(page, [`typed/${shown}`]);
+    }
 });
 
 test('find: case and composition do not matter in any script', async (rig) => {
@@ -37,7 +67,7 @@ test('find: case and composition do not matter in any script', async (rig) => {
     const page = await rig.open(node, '#/keys?prefix=f/');
     const both = ['f/cafe\\u{301}', 'f/caf\u00e9'];
     for (const [part, keys] of [['ΟΔΟΣ', ['f/ΟΔΟΣΑ']], ['caf\u00e9', both], ['istanbul', ['f/İstanbul']],
-        ['cafe\\u{301}', both], ['ab', ['f/\\xffAB']]]) {
+        ['cafe\\u{301}', both], ['ab', ['f/\\x{ff}AB']]]) {
         await page.getByLabel('Contains').fill(part);
         await hasFound(page, keys);
     }
@@ -78,7 +108,11 @@ test('find: a token searches all of its prefixes, and no other', async (rig) => 
     await page.getByLabel('Token').fill(token);
     await page.keyboard.press('Enter');
     await page.getByLabel('Contains').fill('db');
-    await says(page, 'Found 2 in 3 keys. The search is complete.');
+    await says(page, 'Found 2 in 3 keys. Keys may have been added or deleted since.');
+    await putAll(cluster.nodes[0], ['f-c/mail']);
+    await button(page, 'Search again').press('Enter');
+    await page.locator(':focus', { hasText: 'Found 2 in 4 keys.' }).waitFor();
+    await screenshot(page, 'keys-find-stale');
     await found(page).last().click();
     await page.getByRole('link', { name: 'Back to the list' }).click();
     await hasFound(page, ['f-a/db', 'f-c/db']);
@@ -91,7 +125,7 @@ test('names: similar keys differ on a narrow screen', async (rig) => {
         `m${long}2${long}`, '\u00c5', 'A\u030a', '\u212b'];
     await putAll(node, names.map((name) => `alike/${name}`));
     const page = await rig.open(node, '#/keys?prefix=alike/', { viewport: { width: 360, height: 740 } });
-    await row(page, 'a\\x20').waitFor();
+    await row(page, 'a\\x{20}').waitFor();
     const pictures = new Set();
     for (const label of await page.locator('.tree-label').all()) pictures.add((await label.screenshot()).join());
     assert.equal(pictures.size, names.length);

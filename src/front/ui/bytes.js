@@ -9,6 +9,8 @@ const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
 // A space can be seen only between two other characters of a name.
 const HIDDEN_SPACE = /(?<=^|[/ ]) | (?=$|[/ ])/g;
+// The braces keep ordinary text, such as C:\x86\bin, from being an escape.
+export const ESCAPE = /\\x\{([0-9a-f]{2})\}|\\u\{((?:10|[0-9a-f])?[0-9a-f]{1,4})\}/gi;
 // How far back a combining mark looks for its letter.
 const MARKS_MAX = 32;
 
@@ -77,6 +79,11 @@ export function percentDecode(text) {
   return Uint8Array.from(parts.flatMap((part, index) => (index % 2 ? parseInt(part, 16) : [...fromText(part)])));
 }
 
+/** @param {number} byte */
+function escapeByte(byte) {
+  return `\\x{${hex(byte)}}`;
+}
+
 /**
  * Escapes the characters that are invisible or that reorder the text around them.
  * @param {string} text
@@ -84,7 +91,7 @@ export function percentDecode(text) {
 export function visible(text) {
   return text.replace(INVISIBLE, (character) => {
     const code = character.codePointAt(0) ?? 0;
-    return code < 0x80 ? `\\x${hex(code)}` : `\\u{${code.toString(16)}}`;
+    return code < 0x80 ? escapeByte(code) : `\\u{${code.toString(16)}}`;
   });
 }
 
@@ -101,23 +108,25 @@ function escapeUncomposed(text) {
 }
 
 /**
- * A key as one line of text. Different keys yield different text: a backslash is doubled, a control character, a
- * hidden space or a byte outside UTF-8 is \xNN, and any other invisible or uncomposed character is \u{N}.
+ * A key as one line of text. Different keys yield different text. A control character, a hidden space, a byte outside
+ * UTF-8 and a backslash that would begin an escape are \x{NN}. Any other invisible or uncomposed character is \u{N}.
  * @param {Uint8Array} bytes
  */
 export function display(bytes) {
-  const escape = (/** @type {string} */ text) => visible(text.replaceAll('\\', '\\\\'));
-  const whole = toText(bytes);
-  if (whole !== null) return escapeUncomposed(escape(whole)).replace(HIDDEN_SPACE, '\\x20');
+  const escape = (/** @type {string} */ text) => {
+    return visible(text.replace(ESCAPE, (found) => escapeByte(found.charCodeAt(0)) + found.slice(1)));
+  };
   let shown = '';
-  for (let at = 0; at < bytes.length; ) {
+  let run = toText(bytes) ?? '';
+  for (let at = run ? bytes.length : 0; at < bytes.length; ) {
     const first = bytes[at] ?? 0;
     const length = Math.max(1, Math.clz32(~(first << 24)));
     const character = toText(bytes.subarray(at, at + length));
-    shown += character === null ? `\\x${hex(first)}` : escape(character);
+    if (character === null) shown += escape(run) + escapeByte(first);
+    run = character === null ? '' : run + character;
     at += character === null ? 1 : length;
   }
-  return escapeUncomposed(shown).replace(HIDDEN_SPACE, '\\x20');
+  return escapeUncomposed(shown + escape(run)).replace(HIDDEN_SPACE, escapeByte(0x20));
 }
 
 /**

@@ -1,11 +1,10 @@
 // Keys as names: their folders, their addresses, and how a person types them.
 
-import { compare, display, fromText, percentEncode, startsWith } from './bytes.js';
+import { ESCAPE, compare, display, fromText, percentEncode, startsWith } from './bytes.js';
 import { h } from './dom.js';
 import { currentRoute, href } from './router.js';
 
 const SLASH = 0x2f;
-const ESCAPE = /(\\\\|\\x[0-9a-f]{2}|\\u\{(?:10|[0-9a-f])?[0-9a-f]{1,4}\})/i;
 
 /**
  * @param {Uint8Array} a
@@ -45,17 +44,16 @@ export function rootsOf(prefixes) {
 }
 
 /**
- * The inverse of display(). A backslash that starts no escape stands for itself.
+ * The inverse of display(). A backslash that begins no escape stands for itself.
  * @param {string} text
  */
 export function parseKey(text) {
-  const bytes = text.split(ESCAPE).flatMap((part, index) => {
-    if (index % 2 === 0) return [...fromText(part)];
-    if (part === '\\\\') return [...fromText('\\')];
-    if (part.endsWith('}')) return [...fromText(String.fromCodePoint(parseInt(part.slice(3), 16)))];
-    return [parseInt(part.slice(2), 16)];
-  });
-  return Uint8Array.from(bytes);
+  // The split yields a text, the digits of a byte, those of a character, a text, and so on.
+  return Uint8Array.from(text.split(ESCAPE).flatMap((part, index) => {
+    if (!part) return [];
+    if (index % 3 === 1) return parseInt(part, 16);
+    return [...fromText(index % 3 === 2 ? String.fromCodePoint(parseInt(part, 16)) : part)];
+  }));
 }
 
 /**
