@@ -29,7 +29,7 @@ test('admin: a token is created with its rights, shown once, and revoked', async
     await button(page, 'Create').click();
     await page.getByText(/Nothing was sent.*A name has up to 64/).waitFor();
     await dialog(page).getByLabel('Name').fill('web@shop');
-    await page.getByLabel('Read', { exact: true }).fill('shared/\n\n\\xff/\n');
+    await page.getByLabel('Read', { exact: true }).fill('shared/\n\n\\x{ff}/\n');
     await page.getByLabel('Read and write').fill('web');
     await button(page, 'Create').click();
     await page.getByText(/Nothing was changed.*does not end in/).waitFor();

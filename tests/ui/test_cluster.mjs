@@ -358,7 +358,7 @@ test('a curl line stores exactly its bytes, and a key is shown without ambiguity
         assert.deepEqual((await node.must('GET', target)).bytes, values[i]);
     }
     assert.deepEqual(results.slice(2).map(({ shown }) => shown),
-        ['it\'s "$HOME" `id` \\\\ !\\x0a', '\\x1b[2J\\x0d\\x00', 'é\\u{202e}', '\\xffAé\\xc3']);
+        ['it\'s "$HOME" `id` \\ !\\x{0a}', '\\x{1b}[2J\\x{0d}\\x{00}', 'é\\u{202e}', '\\x{ff}Aé\\x{c3}']);
 });
 
 test('rates and quantiles come from the growth of counters, and never span a restart or a gap', async (rig) => {

@@ -61,7 +61,7 @@ test('prefix: sizes are summed across pages, and the largest comes first', async
     await page.getByText('2.05 MiB in 124 keys under size/. These are the largest 100 of 122 entries.').waitFor();
     const cells = (index) => dialog(page).getByRole('row').nth(index).locator('th, td').allTextContents();
     assert.deepEqual(await cells(1), ['size/logs/', '3', '2.05 MiB', '100%']);
-    assert.deepEqual(await cells(2), ['size/<b>\\xff', '1', '100 B', '0%']);
+    assert.deepEqual(await cells(2), ['size/<b>\\x{ff}', '1', '100 B', '0%']);
     await screenshot(page, 'sizes');
     await dialog(page).getByRole('link', { name: 'size/logs/' }).click();
     await page.waitForURL(/prefix=size\/logs\/$/);
@@ -106,7 +106,7 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
 test('prefix: a deletion shows the command that undoes it', async (rig) => {
     const node = await sharedNode(rig);
     const page = await rig.open(node, '#/keys');
-    const cases = [['back/', 'back/a'], ["-it's $a/", "-it's $a/a"], ['odd\\xff/', Buffer.from('odd\xff/a', 'latin1')]];
+    const cases = [['back/', 'back/a'], ["-it's $a/", "-it's $a/a"], ['odd\\x{ff}/', Buffer.from('odd\xff/a', 'latin1')]];
     for (const [prefix, key] of cases) {
         await node.must('PUT', pathOf(key), { body: 'kept' });
         await page.getByLabel('Starts with').fill(prefix);

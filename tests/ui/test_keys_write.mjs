@@ -14,7 +14,7 @@ test('keys: any key can be created, read and deleted, also with the curl lines s
         ['-/x', '-/x'],
         ['/odd//../', '/odd//../'],
         ['odd/<b>\'$(id)" ?#%+&[1]', 'odd/<b>\'$(id)" ?#%+&[1]'],
-        ['odd/\\xff\\x00\\\\\\u{202e}', Buffer.from('odd/\xff\0\\\xe2\x80\xae', 'latin1')],
+        ['odd/\\x{ff}\\x{00}\\\\u{202e}', Buffer.from('odd/\xff\0\\\xe2\x80\xae', 'latin1')],
     ];
     for (const [typed, key] of keys) {
         await button(page, 'New key').click();

@@ -8,6 +8,7 @@ import { fill, h, notice, openDialog } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { askToForce, ownedList } from './keys_delete.js';
 import { openExport } from './keys_export.js';
+import { HeldLocks, locksWarning } from './keys_locks.js';
 import { folderOf, idOf, keyName, rootsOf } from './keys_names.js';
 import { clearRequest, keysRequest, ownedCountsRequest, readOwned, resultsOf } from './keys_requests.js';
 
@@ -15,7 +16,10 @@ import { clearRequest, keysRequest, ownedCountsRequest, readOwned, resultsOf } f
 /** @typedef {import('./action.js').Question} Question */
 /** @typedef {import('./keys_requests.js').Owned} Owned */
 /** @typedef {import('./keys_requests.js').Result} Result */
-/** @typedef {{revision: number, inside: Owned, outside: Owned}} Survey `outside`: other keys that those inside own */
+/**
+ * @typedef {{revision: number, inside: Owned, outside: Owned, locks: Uint8Array[]}} Survey `outside`: other keys that
+ *   those inside own
+ */
 
 // The node's limits on one transaction.
 const DELETED_KEYS_MAX = 100_000;
@@ -30,14 +34,16 @@ const SAFE_PAGE_KEYS = 400; // of 8 KiB with owners of 8 KiB, they still fit int
  * Yields the keys of the first page, and then those of each further one.
  * @param {Uint8Array} prefix
  * @param {Result} first
+ * @param {HeldLocks} locks gets each page
  * @param {AbortSignal} signal
  */
-async function* pagesOf(prefix, first, signal) {
+async function* pagesOf(prefix, first, locks, signal) {
   let limit = PAGE_KEYS;
   for (let page = first; ;) {
     const items = (page.items ?? []).map(({ key, owner }) => {
       return { key: fromJson(key ?? ''), owner: owner === undefined ? null : fromJson(owner) };
     });
+    locks.add(page.items ?? []);
     yield items;
     if (!page.more) return;
     const readNext = () => resultsOf(keysRequest(prefix, { after: items.at(-1)?.key, limit }), signal);
@@ -54,18 +60,18 @@ async function* pagesOf(prefix, first, signal) {
 /**
  * No request lists the keys that a prefix owns, so this asks for those of each key that could be an owner.
  * @param {Uint8Array} prefix
- * @param {Result} first
+ * @param {ReturnType<typeof pagesOf>} pages
  * @param {Uint8Array[]} roots
  * @param {AbortSignal} signal
  * @returns {Promise<Owned>}
  */
-async function findOutside(prefix, first, roots, signal) {
+async function findOutside(prefix, pages, roots, signal) {
   /** @type {Map<string, number>} the number of keys with the prefix, by their owner */
   const insideCounts = new Map();
   /** @type {{key: Uint8Array, count: number}[]} */
   const owners = [];
   const rootBytes = Math.max(...roots.map((root) => root.length));
-  for await (const items of pagesOf(prefix, first, signal)) {
+  for await (const items of pages) {
     for (const { owner } of items) if (owner) insideCounts.set(idOf(owner), (insideCounts.get(idOf(owner)) ?? 0) + 1);
     // Ownership does not nest.
     const candidates = items.flatMap(({ key, owner }) => (owner ? [] : [key]));
@@ -107,8 +113,10 @@ async function survey(prefix, roots, onCount, signal) {
   const keys = (first.items ?? []).slice(0, KEYS_SHOWN).map(({ key }) => fromJson(key ?? ''));
   const inside = { keys, count: first.count ?? 0 };
   onCount(inside);
-  if (inside.count > DELETED_KEYS_MAX) return { revision, inside, outside: { keys: [], count: 0 } };
-  return { revision, inside, outside: await findOutside(prefix, first, roots, signal) };
+  if (inside.count > DELETED_KEYS_MAX) return { revision, inside, outside: { keys: [], count: 0 }, locks: [] };
+  const locks = new HeldLocks();
+  const outside = await findOutside(prefix, pagesOf(prefix, first, locks, signal), roots, signal);
+  return { revision, inside, outside, locks: await locks.names(signal) };
 }
 
 /** @param {Owned} owned */
@@ -194,6 +202,7 @@ export function openClear(prefix, { rights }) {
       isPossible && folderOf(prefix).length < prefix.length
         && notice('warning', 'The prefix does not end in a slash, so it also matches longer names.',
           h('label', { class: 'choice' }, partial, 'Allow a partial prefix')),
+      locksWarning(next.locks),
       outside.count > 0 && notice('warning', h('strong', {}, headline), ownedList(outside, keyName),
         h('p', { class: 'hint' }, 'An export of the prefix does not include these.')),
       isPossible && isPartial

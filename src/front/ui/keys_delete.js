@@ -4,6 +4,7 @@ import { ActionDialog, isConflict } from './action.js';
 import { explain, send } from './api.js';
 import { fill, h, notice, toast } from './dom.js';
 import { formatCount, plural } from './format.js';
+import { lockWarning } from './keys_locks.js';
 import { keyName, rootsOf } from './keys_names.js';
 import { deleteRequest, readKey, readOwned } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
@@ -44,12 +45,13 @@ export function openDelete(item, { rights, signal }) {
   let announced = null;
   const roots = rootsOf(rights.read);
   const values = h('div', { class: 'pair' });
+  const lock = h('div', { role: 'status' });
   const consequence = h('div', { class: 'stack', role: 'status' });
   const write = new ActionDialog({
     title: 'Delete this key?',
     verb: 'Delete',
     isDangerous: true,
-    content: [h('p', {}, keyName(item.key)), values, consequence],
+    content: [h('p', {}, keyName(item.key)), lock, values, consequence],
     request: ({ idempotencyKey, consents }) =>
       deleteRequest(consents.has('changed') ? current : item, idempotencyKey, consents.has('force')),
     check,
@@ -81,7 +83,9 @@ export function openDelete(item, { rights, signal }) {
   async function announceOwned() {
     write.submit.disabled = true;
     fill(consequence, h('p', { class: 'muted' }, 'Looking for keys that it owns…'));
+    const warning = lockWarning(current, 'delete', { rights, signal });
     announced = await drawOwned();
+    fill(lock, await warning);
     write.submit.disabled = false;
   }
 

@@ -10,6 +10,7 @@ import { DRAFTS_MAX, drafts } from './keys_drafts.js';
 import { ValueInput } from './keys_input.js';
 import { isJsonDocument } from './keys_json.js';
 import { LifetimeInput, lifetimeOf } from './keys_lifetime.js';
+import { lockWarning } from './keys_locks.js';
 import { folderOf, isSame, keyAddress, keyName, parseKey } from './keys_names.js';
 import { putRequest, readKey } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
@@ -45,10 +46,11 @@ function originOf(item) {
 }
 
 class Editor {
-  #name = textField('Key', 'Slashes make folders. \\xff is any byte, and \\\\ a backslash.');
+  #name = textField('Key', 'Slashes make folders. Write a byte that is not text as \\x{ff}.');
   #values = h('div', { class: 'pair' });
   #diff = h('div');
   #review = h('details', { class: 'review' }, h('summary', {}, 'Differences from the stored value'), this.#diff);
+  #lock = h('div', { role: 'status' });
   #storage = h('div', { role: 'status' });
 
   /** The state of the key at which the edit began. It never changes, so no conflict is forgotten. */
@@ -101,7 +103,7 @@ class Editor {
       verb: restored ? 'Restore' : this.#isNew ? 'Create' : 'Save',
       content: [
         this.#isNew ? this.#name.element : h('p', {}, keyName(key)),
-        this.#values, this.#storage, this.#review, this.#lifetime.element,
+        this.#lock, this.#values, this.#storage, this.#review, this.#lifetime.element,
       ],
       request: (attempt) => this.#request(attempt),
       check: (attempt) => this.#check(attempt),
@@ -287,6 +289,11 @@ class Editor {
     this.#hasConflict = hasConflict;
     this.#wasJson ||= stored !== null && isJsonDocument(toText(stored.value));
     this.#review.hidden = !stored;
+    fill(this.#lock);
+    if (stored) {
+      void lockWarning(stored, 'overwrite', this.#context)
+        .then((warning) => stored === this.#stored && fill(this.#lock, warning));
+    }
     // Moving the textarea would end its undo history.
     if (this.#values.children.length > 1) this.#values.firstElementChild?.remove();
     if (isCompared) this.#values.prepend(new ValueView('Stored value').show(stored).element);
