@@ -148,8 +148,8 @@ static struct undo_page plan(const struct undo_query *query, struct cs_buffer *o
 static void describe(const struct undo_page *page)
 {
     static const char *const WORDS[UNDO_ACTIONS] = {
-        "create",   "update",   "delete", "changed", "expired",
-        "no_owner", "no_lease", "owning", "erased",  "old_release"};
+        "create",   "update", "delete", "changed",     "expired", "no_owner",
+        "no_lease", "owning", "erased", "old_release", "lock"};
     struct undo_change change;
     for (struct cs_view rest = page->changes; undo_change_take(&rest, &change);) {
         text_format(&seen.text, "%s%s %.*s", seen.text.bytes > 0 ? ", " : "",
@@ -251,6 +251,18 @@ static void a_key_that_its_holder_kept_renewing_has_not_expired(void **state)
         run((struct undo_query){.since = good, .until = last, .is_confirmed = true}),
         "update a, create b, expired c"); // c has another holder now
     assert_int_equal(item_of("a").deadline_ms, 900);
+}
+
+static void a_lock_does_not_return_without_its_holder(void **state)
+{
+    (void)state;
+    commit("['put', 'l', '', {'ttl_ms': 500}], ['put', 'l/.consens-lock', '', {'owner': "
+           "'l'}], ['put', 's.holders/7', '', {'ttl_ms': 500}], "
+           "['put', 's/.consens-lock/7', '', {'owner': 's.holders/7'}]");
+    commit("['put', 't', '', {'ttl_ms': 500}], ['put', 't/.consens-lock', '']");
+    assert_string_equal(undo(clear("")),
+                        "lock l, no_owner l/.consens-lock, lock s.holders/7, "
+                        "no_owner s/.consens-lock/7, create t, create t/.consens-lock");
 }
 
 static void below_its_level_an_undo_skips_keys_with_a_ttl(void **state)
@@ -493,6 +505,7 @@ int main(void)
         TEST(a_small_undo_is_one_transaction_and_repeats_harmlessly),
         TEST(a_key_returns_with_the_time_that_it_had_left),
         TEST(a_key_that_its_holder_kept_renewing_has_not_expired),
+        TEST(a_lock_does_not_return_without_its_holder),
         TEST(below_its_level_an_undo_skips_keys_with_a_ttl),
         TEST(a_key_returns_to_its_lease_while_that_exists),
         TEST(an_erased_value_is_skipped),

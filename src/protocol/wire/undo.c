@@ -27,6 +27,7 @@ static const struct {
     [UNDO_SKIP_ERASED] = {"skip", "erased", "its old value was erased"},
     [UNDO_SKIP_OLD_RELEASE] = {"skip", "old_release",
                                "a key with a TTL returns only at cluster level 7"},
+    [UNDO_SKIP_LOCK] = {"skip", "lock", "it was a lock, whose holder has stopped"},
     [UNDO_SKIP_TEMPORARY] = {"skip", "temporary", "it has a TTL, an owner or a lease"},
 };
 
@@ -162,6 +163,9 @@ void undo_change_put_json_key(struct json *json, const struct undo_change *chang
     json_put_text(json, "action", ACTIONS[change->action].word);
     json_put_bytes(json, "key", write->key);
     json_put_text(json, "reason", ACTIONS[change->action].reason);
+    if (undo_is_skip(change->action)) {
+        json_put_text(json, "detail", ACTIONS[change->action].text);
+    }
     if (write->ttl_ms > 0) {
         json_put_u64(json, "ttl_ms", write->ttl_ms);
         json_put_u64(json, "ttl_left_ms", write->ttl_left_ms);

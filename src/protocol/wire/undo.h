@@ -34,6 +34,7 @@ enum undo_action { // clients see these numbers
     UNDO_SKIP_OWNING,
     UNDO_SKIP_ERASED,
     UNDO_SKIP_OLD_RELEASE,
+    UNDO_SKIP_LOCK,
     UNDO_SKIP_TEMPORARY, // only `consens apply` decides this
     UNDO_ACTIONS,
 };

@@ -23,6 +23,12 @@ is 'a key that would have expired is skipped' 'skip   web/brief: it would have e
 is 'the others have their TTL and their owner' '3600000 web/lease' "$(c export | jq -r '.ttl_ms, .owner | values' | tac | xargs)"
 is 'the old fencing token is void' 3 "$(c put x 1 --fence "web/lease=$token" >out 2>&1; echo $?)"
 
+# ---- a held lock
+c lock held/job -- "$consens" clear held/ >out 2>err
+deletion=$(c history --prefix held/ --json 2>err | jq -s 'map(select(.event != "put"))[0].revision')
+is 'a lock does not return without its holder' 'held/job lock held/job/.consens-lock no_owner 0' \
+    "$(post "revision=$deletion&yes" | jq -r '(.changes[] | .key, .reason), .create' | xargs)"
+
 # ---- curl
 { c put app/a 1 && c put app/b 1; } >out
 deletion=$(revision_of clear app/)

@@ -11,6 +11,7 @@
 #include "engine/kv/pace.h"
 #include "engine/kv/state.h"
 #include "engine/kv/undo/target.h"
+#include "protocol/api/lock.h"
 
 enum { PAGE_WORK = 2 * WORK_OF_TURN };
 
@@ -69,6 +70,31 @@ static const struct owner *find_owned(const struct plan *plan, struct cs_view ke
     return expiries_find_owner(&plan->kv->items.expiries, key);
 }
 
+/*
+ * True if the key owned a marker of `consens lock`. That command stops when its key is deleted, so
+ * the key would return without a holder, and only block the next one.
+ */
+static bool was_lock(struct plan *plan, struct cs_view key)
+{
+    const struct cs_view seats = view_of_text(LOCK_SEATS);
+    size_t id_at = key.bytes;
+    while (id_at > 0 && key.data[id_at - 1] != '/') {
+        id_at--;
+    }
+    const bool is_seat = id_at > seats.bytes && memcmp(key.data + id_at - seats.bytes,
+                                                       seats.data, seats.bytes) == 0;
+    struct cs_buffer name = {0};
+    buffer_append(&name, key.data, is_seat ? id_at - seats.bytes : key.bytes);
+    buffer_append(&name, "/" LOCK_MARKER, strlen("/" LOCK_MARKER));
+    if (is_seat) {
+        buffer_append(&name, key.data + id_at - 1, key.bytes - id_at + 1);
+    }
+    struct wanted marker;
+    const bool is_found = undo_target_find(&plan->target, view_of_buffer(&name), &marker);
+    buffer_fini(&name);
+    return is_found && view_compare(marker.put.owner, key) == 0;
+}
+
 /* Ignores the key's owner, and the keys that its deletion would take along. */
 static enum undo_action judge_alone(struct plan *plan, const struct wanted *wanted)
 {
@@ -88,6 +114,9 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
     }
     if (put->ttl_ms > 0 && put->ttl_left_ms == 0) {
         return UNDO_SKIP_EXPIRED;
+    }
+    if (put->ttl_ms > 0 && was_lock(plan, put->key)) {
+        return UNDO_SKIP_LOCK;
     }
     if (put->ttl_ms > 0 && plan->kv->level < LEVEL_UNDO) {
         return UNDO_SKIP_OLD_RELEASE;
@@ -256,6 +285,8 @@ static bool add(struct plan *plan, const struct wanted *wanted, enum undo_action
         change.revision = now.modified_revision;
         change.current = plan->query->is_confirmed ? view_of(NULL, 0) : now.value;
         change.write = wanted->put;
+    } else if (action == UNDO_SKIP_NO_OWNER) {
+        change.write.owner = wanted->put.owner;
     }
     const size_t bytes = undo_change_bytes(&change);
     if (plan->count == UNDO_PAGE_KEYS ||
