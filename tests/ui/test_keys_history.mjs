@@ -1,7 +1,7 @@
 // A key's history: its changes, their differences, its end, and restoring.
 import assert from 'node:assert/strict';
 import { button, confirm, dialog, sharedNode, stored, text } from './keys_support.mjs';
-import { test, until } from './rig.mjs';
+import { screenshot, test, until } from './rig.mjs';
 
 const options = (page) => page.getByRole('option');
 const hasTexts = (locator, expected) => until(async () => assert.deepEqual(await locator.allTextContents(), expected));
@@ -95,4 +95,30 @@ test('history: it loads page by page, bounds a diff, and says where it ends', as
     await page.getByText('This key does not exist').waitFor();
     await button(page, 'History').click();
     await page.getByText(`${begins}The key has not existed since then.`).waitFor();
+});
+
+test('history: it shows who wrote each state, and a change of only the TTL or the owner', async (rig) => {
+    const cluster = await rig.sharedCluster({ nodes: 1, secure: true });
+    const [node] = cluster.nodes;
+    const token = await cluster.addToken('author', '--write', 'who/');
+    const page = await rig.open(node, '#/keys?prefix=who/&key=who/k');
+    rig.allow(/status of 40[014]/);
+    await page.getByLabel('Token').fill(token);
+    await page.keyboard.press('Enter');
+    const feed = page.getByRole('region', { name: 'Changes' });
+    await feed.getByText('Live', { exact: true }).waitFor();
+    await node.must('PUT', '/who/owner');
+    await node.must('PUT', '/who/k?ttl=1h', { body: 'same' });
+    await node.must('PUT', '/who/k?ttl=2h', { body: 'same', token });
+    await node.must('PUT', '/who/k?owner=who/owner', { body: 'same' });
+    await node.must('DELETE', '/who/k', { token });
+    await hasTexts(feed.locator('li bdi'), ['author', 'admin', 'author', 'admin', 'admin']);
+    await button(page, 'History').click();
+    await hasTexts(options(page).locator('bdi'), ['author', 'admin', 'author', 'admin']);
+    await hasTexts(options(page).getByText(/^(TTL|Owner) /), ['Owner who/owner', 'TTL 2 h 0 min', 'TTL 1 h 0 min']);
+    await options(page).nth(2).click();
+    await hasTexts(dialog(page).locator('dd'), ['1 h 0 min → 2 h 0 min', 'none']);
+    await options(page).nth(1).click();
+    await hasTexts(dialog(page).locator('dd'), ['2 h 0 min → none', 'none → who/owner']);
+    await screenshot(page, 'history-lifetime');
 });

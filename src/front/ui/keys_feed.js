@@ -6,7 +6,7 @@ import { curlBox } from './curl.js';
 import { emptyState, fill, h, icon, notice, update } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { keyLink } from './keys_names.js';
-import { watchRequest } from './keys_requests.js';
+import { userOf, watchRequest } from './keys_requests.js';
 import { WATCHES_MAX } from './keys_turn.js';
 
 /** @typedef {import('./keys_requests.js').Listed} Listed */
@@ -32,8 +32,10 @@ function render({ time, revision, change }) {
     return h('li', {}, received, h('span', { class: 'badge warning' }, 'skipped'), h('span', {}, text));
   }
   const cause = change.reason === 'owner' && h('span', { class: 'muted' }, ' with its owner');
+  const user = userOf(change);
+  const author = user && h('span', { class: 'muted' }, ' by ', h('bdi', {}, user));
   return h('li', {}, received, badgeOf(change),
-    h('span', {}, keyLink(fromJson(change.key ?? '')), cause),
+    h('span', {}, keyLink(fromJson(change.key ?? '')), cause, author),
     h('span', { class: 'muted feed-revision' }, `revision ${revision}`));
 }
 
@@ -122,7 +124,10 @@ export class Feed {
   #draw() {
     if (!this.#isPaused) {
       this.#lines.prepend(...this.#pending.splice(0).reverse().map(render));
-      while (this.#lines.children.length > LINES_MAX) this.#lines.lastElementChild?.remove();
+      for (const line of [...this.#lines.children].slice(LINES_MAX)) {
+        if (line.contains(document.activeElement)) this.#lines.focus({ preventScroll: true });
+        line.remove();
+      }
       this.#drawnCount = this.#count;
     }
     this.#lines.hidden = this.#lines.children.length === 0;

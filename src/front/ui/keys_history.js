@@ -1,10 +1,10 @@
 // A key's earlier values and deletions, their differences, and the way to restore one.
 
 import { explain } from './api.js';
-import { toText, visible } from './bytes.js';
+import { display, toText, visible } from './bytes.js';
 import { curlBox } from './curl.js';
 import { emptyState, fill, h, notice, openDialog, segmented } from './dom.js';
-import { formatBytes, plural, formatTime } from './format.js';
+import { durationText, formatBytes, formatDuration, formatTime, plural } from './format.js';
 import { diffView } from './keys_diff.js';
 import { openEditor } from './keys_editor.js';
 import { keyName } from './keys_names.js';
@@ -14,6 +14,7 @@ import { ValueView } from './keys_value.js';
 import { covers } from './session.js';
 
 /** @typedef {import('./keys_past.js').Change} Change */
+/** @typedef {import('./keys_requests.js').Item} Item */
 /** @typedef {'Change' | 'Since then' | 'Value'} Aspect */
 
 // The node may drop a value at any time, so the dialog holds those that it lists.
@@ -35,9 +36,44 @@ function badgeOf({ item, reason = '' }) {
 }
 
 /** @param {Change} change */
-function timeOf({ time }) {
-  if (!time) return h('div', { class: 'hint' }, 'Time not recorded by this node');
-  return h('time', { class: 'hint', datetime: time, title: time }, formatTime(time));
+function originOf({ time, user }) {
+  return h('div', { class: 'hint' },
+    time ? h('time', { datetime: time, title: time }, formatTime(time)) : 'Time not recorded by this node',
+    user && h('div', {}, 'by ', h('bdi', {}, user)));
+}
+
+/**
+ * The TTL and the owner of a state as text, each empty if it has none.
+ * @param {Item | null | undefined} item
+ */
+function lifetimeOf(item) {
+  return { TTL: item?.ttlMs ? formatDuration(item.ttlMs) : '', Owner: item?.owner ? display(item.owner) : '' };
+}
+
+/** @param {Item} item */
+function lifetimeLine(item) {
+  const parts = Object.entries(lifetimeOf(item)).flatMap(([name, text]) => (text ? [`${name} ${text}`] : []));
+  return parts.length > 0 && h('div', { class: 'history-preview muted', translate: 'no' }, parts.join(' · '));
+}
+
+/**
+ * Shows the TTL and the owner, and how they differ between two states of a key.
+ * @param {Item | null | undefined} from
+ * @param {Item | null | undefined} to
+ */
+function lifetimeFacts(from, to) {
+  const [before, after] = [lifetimeOf(from ?? to), lifetimeOf(to ?? from)];
+  // Two TTLs may differ by less than their texts show.
+  if (from?.ttlMs && to?.ttlMs && from.ttlMs !== to.ttlMs && before.TTL === after.TTL) {
+    [before.TTL, after.TTL] = [durationText(from.ttlMs), durationText(to.ttlMs)];
+  }
+  const facts = /** @type {const} */ (['TTL', 'Owner']).map((name) => {
+    const [old, next] = [before[name], after[name]].map((text) => h('bdi', {}, text || 'none'));
+    const isChanged = before[name] !== after[name];
+    return h('div', {}, h('dt', {}, name, isChanged && ' changed'),
+      isChanged ? h('dd', { class: 'history-changed' }, old, ' → ', next) : h('dd', {}, next));
+  });
+  return (from ?? to) && h('dl', { class: 'facts' }, ...facts);
 }
 
 /** @param {Uint8Array} value */
@@ -64,6 +100,7 @@ class History {
   #shown = h('div', { class: 'value-view' });
   #curl = h('div');
   #restore = h('button', { class: 'button primary', hidden: true, onclick: () => this.#openRestore() });
+  #close = h('button', { class: 'button', onclick: () => this.dialog.close() }, 'Close');
   #panes;
   #key;
   #context;
@@ -89,10 +126,9 @@ class History {
       h('div', { class: 'value-view' }, this.#list, this.#older),
       h('div', { class: 'value-view' },
         h('div', { class: 'row' }, this.#title, h('span', { class: 'spacer' }), choice), this.#shown));
-    const close = h('button', { class: 'button', onclick: () => this.dialog.close() }, 'Close');
     this.dialog = openDialog('History', h('div', { class: 'stack write' },
       h('p', {}, keyName(key)), this.#panes, this.#end, this.#curl,
-      h('div', { class: 'actions' }, close, this.#restore)));
+      h('div', { class: 'actions' }, this.#close, this.#restore)));
     this.dialog.classList.add('wide');
     this.dialog.addEventListener('close', () => this.#life.abort());
     this.#list.addEventListener('keydown', (event) => {
@@ -102,7 +138,7 @@ class History {
       event.preventDefault();
       this.#select(Math.max(0, Math.min(this.#selected + step, this.#changes.length - 1)));
     });
-    void this.#load().then(() => document.activeElement === close && this.#list.focus());
+    void this.#load().then(() => document.activeElement === this.#close && this.#list.focus());
   }
 
   #isFull() {
@@ -112,6 +148,7 @@ class History {
   async #load() {
     if (this.#isLoading) return;
     this.#isLoading = true;
+    if (this.#end.contains(document.activeElement)) this.#close.focus();
     fill(this.#end, h('p', { class: 'hint' }, 'Loading…'));
     const [countEnd, bytesEnd] = [this.#changes.length + PAGE_CHANGES, this.#bytes + PAGE_BYTES];
     let failure = null;
@@ -158,7 +195,8 @@ class History {
     this.#list.append(h('div', { ...attributes, onclick: () => this.#select(index) },
       h('div', { class: 'row number' }, `Revision ${change.revision}`, ' ', badgeOf(change),
         index === 0 && change.item && h('span', { class: 'badge' }, 'current')),
-      timeOf(change),
+      originOf(change),
+      change.item && lifetimeLine(change.item),
       change.item && h('div', { class: 'history-preview mono muted', translate: 'no' }, preview(change.item.value))));
   }
 
@@ -186,17 +224,18 @@ class History {
     const previous = this.#changes[this.#selected + 1];
     if (this.#aspect === 'Value') {
       fill(this.#title, `Revision ${revision}`);
-      fill(this.#shown, whole());
+      fill(this.#shown, lifetimeFacts(item, item), whole());
     } else if (this.#aspect === 'Since then') {
       fill(this.#title, `From revision ${revision} to now`);
-      fill(this.#shown, diffView(item?.value ?? NO_BYTES, valueOf(this.#changes[0])));
+      const [now] = this.#changes;
+      fill(this.#shown, lifetimeFacts(item, now.item), diffView(item?.value ?? NO_BYTES, valueOf(now)));
     } else if (previous || item?.version === 1) {
       fill(this.#title, `The change in revision ${revision}`);
-      fill(this.#shown, diffView(valueOf(previous), item?.value ?? NO_BYTES));
+      fill(this.#shown, lifetimeFacts(previous?.item, item), diffView(valueOf(previous), item?.value ?? NO_BYTES));
     } else {
       fill(this.#title, `Revision ${revision}`);
       const why = this.#past.end === null ? 'is not loaded yet' : 'is no longer in the history';
-      fill(this.#shown, whole(), hint(`The value before it ${why}.`));
+      fill(this.#shown, lifetimeFacts(item, item), whole(), hint(`The value before it ${why}.`));
     }
     fill(this.#curl, curlBox(readRequest(this.#key, revision)));
     const restorable = this.#restorable();

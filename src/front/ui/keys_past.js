@@ -1,28 +1,16 @@
 // Walks back through a key's changes. A read at the revision before a change yields the one before it. Only a watch
 // tells when a missing key was deleted.
 
-import { ApiError, send, stream } from './api.js';
-import { readKeyAt, readRequest, readTime, replayRequest } from './keys_requests.js';
+import { isLost, oldestOf, replay, withinHistory } from './keys_replay.js';
+import { readKeyAt, readTime, replayRequest, userOf } from './keys_requests.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
 /**
  * A deletion has a reason, but no item.
- * @typedef {{revision: number, item: Item | null, reason?: string, time?: string | null}} Change
+ * @typedef {{revision: number, item: Item | null, user: string | null, reason?: string, time?: string | null}} Change
  */
 
 const DELETIONS_MAX = 1000;
-// A busy node drops its oldest changes between two requests. Each attempt skips this share of its history.
-const SKIPPED_SHARES = [0, 1 / 64, 1 / 8, 1 / 2];
-
-/** @param {unknown} error */
-function isLost(error) {
-  return error instanceof ApiError && error.status === 410;
-}
-
-/** @param {unknown} error for which isLost() is true */
-function oldestOf(error) {
-  return Number(/** @type {ApiError} */ (error).headers.get('Consens-Oldest-Revision'));
-}
 
 export class Past {
   /** @type {number | null} null while there may be more changes; 0 if none is missing; else the history's start */
@@ -63,7 +51,7 @@ export class Past {
       return null;
     }
     const { item, revision } = read;
-    const change = item ? { revision: item.revision, item } : await this.#lastDeletion(revision);
+    const change = item ? { revision: item.revision, item, user: item.user } : await this.#lastDeletion(revision);
     if (!change) {
       this.end = this.#deletionsSince <= 1 ? 0 : this.#deletionsSince;
       return null;
@@ -77,28 +65,9 @@ export class Past {
   async #lastDeletion(revision) {
     const find = () => this.#deletions.findLast((each) => each.revision <= revision) ?? null;
     if (find() || !this.#isReplayCut) return find();
-    for (const share of SKIPPED_SHARES) {
-      const oldest = await this.#oldestRevision();
-      try {
-        await this.#replay(Math.ceil(oldest + Math.max(0, revision - oldest) * share), revision);
-        break;
-      } catch (error) {
-        if (!isLost(error) || share === SKIPPED_SHARES.at(-1)) throw error;
-      }
-    }
+    const attempt = (/** @type {number} */ since) => this.#replay(since, revision);
+    await withinHistory(this.#key, { since: 1, until: revision }, attempt, this.#signal);
     return find();
-  }
-
-  /** The first revision deletes nothing, so a history from there is complete. */
-  async #oldestRevision() {
-    try {
-      await send({ ...readRequest(this.#key, 1), method: 'HEAD' }, { signal: this.#signal });
-    } catch (error) {
-      if (isLost(error)) return oldestOf(error);
-      // An empty store has not reached that revision.
-      if (!(error instanceof ApiError && [400, 404].includes(error.status))) throw error;
-    }
-    return 1;
   }
 
   /**
@@ -110,26 +79,13 @@ export class Past {
     /** @type {Change[]} */
     const deletions = [];
     let count = 0;
-    const caughtUp = new AbortController();
-    const onEvent = (/** @type {unknown} */ line) => {
-      const event = /** @type {import('./keys_watch.js').WatchEvent} */ (line);
-      if (event.status) throw new ApiError(event.status, event);
-      const revision = event.sync ?? event.revision ?? 0;
-      const reason = event.changes?.[0]?.reason;
-      if (reason && revision <= until) {
+    if (since < until) {
+      await replay(replayRequest(this.#key, since), until, (revision, [change]) => {
+        if (!change.reason) return;
         count++;
-        if (deletions.push({ revision, item: null, reason }) > DELETIONS_MAX) deletions.shift();
-      }
-      if (revision >= until) caughtUp.abort();
-    };
-    try {
-      if (since < until) {
-        const signal = AbortSignal.any([this.#signal, caughtUp.signal]);
-        await stream(replayRequest(this.#key, since), onEvent, { signal });
-        throw new Error('The node ended the watch early.');
-      }
-    } catch (error) {
-      if (!caughtUp.signal.aborted) throw error;
+        deletions.push({ revision, item: null, user: userOf(change), reason: change.reason });
+        if (deletions.length > DELETIONS_MAX) deletions.shift();
+      }, this.#signal);
     }
     this.#deletions = deletions;
     this.#deletionsSince = since;

@@ -29,6 +29,8 @@ import { durationText } from './format.js';
  * @property {number} [version]
  * @property {number} [ttl_ms]
  * @property {JsonBytes} [owner]
+ * @property {number} [lease] of etcd's API
+ * @property {Listed} [previous] the key before the change, if the watch asks for that
  * @property {JsonBytes} [user] who wrote or deleted it; userOf() makes it a string or null
  * @property {string} [reason] why the key was removed
  */
@@ -329,13 +331,42 @@ export function deleteRequest({ key, revision }, idempotencyKey, isForced) {
 }
 
 /**
- * @param {Uint8Array} prefix
- * @param {number} [since] 0 starts with future changes
+ * Previews one page of an undo. If it is confirmed, it writes that page.
+ * @param {number} revision to revert
+ * @param {Uint8Array} prefix empty for all keys
+ * @param {{after?: Uint8Array, asOf?: number, isConfirmed?: boolean}} page `asOf` is the revision of the preview
  * @returns {ApiRequest}
  */
-export function watchRequest(prefix, since = 0) {
+export function undoRequest(revision, prefix, { after, asOf, isConfirmed }) {
   /** @type {(string | [string, Uint8Array])[]} */
-  const options = ['watch', 'keys', 'every'];
+  const options = [`revision=${revision}`];
+  // The prefix is one of the user's rights, which may have any form.
+  if (prefix.length > 0) options.push(['prefix', prefix], 'partial', 'all');
+  if (after) options.push(['after', after]);
+  if (asOf !== undefined) options.push(`as-of=${asOf}`);
+  if (isConfirmed) options.push('yes');
+  const { path, readablePath } = target(null, options);
+  return { method: 'POST', path: `/-/undo${path.slice(1)}`, readablePath: `/-/undo${readablePath.slice(1)}` };
+}
+
+/**
+ * Streams each change after `since`, with the TTL, the owner and the lease that the key had before.
+ * @param {Uint8Array} prefix
+ * @param {number} since
+ */
+export function deletionsRequest(prefix, since) {
+  return watchRequest(prefix, since, ['prev-item']);
+}
+
+/**
+ * @param {Uint8Array} prefix
+ * @param {number} [since] 0 starts with future changes
+ * @param {string[]} [flags]
+ * @returns {ApiRequest}
+ */
+export function watchRequest(prefix, since = 0, flags = []) {
+  /** @type {(string | [string, Uint8Array])[]} */
+  const options = ['watch', 'keys', 'every', ...flags];
   if (prefix.length > 0) options.push(['prefix', prefix]);
   if (since > 0) options.push(`since=${since}`);
   return target(null, options);
