@@ -12,6 +12,7 @@ import { Feed } from './keys_feed.js';
 import { Finder } from './keys_find.js';
 import { PAGE_ENTRIES } from './keys_listing.js';
 import { address, folderOf, foldersOf, isSame, keyName, parseKey, rootsOf } from './keys_names.js';
+import { openRecent } from './keys_recent.js';
 import { listRequest } from './keys_requests.js';
 import { openSizes } from './keys_sizes.js';
 import { Tree } from './keys_tree.js';
@@ -203,6 +204,9 @@ class KeysView {
     } else {
       fill(this.#browser, rootChooser(this.#roots, prefix));
     }
+    if (part.length > 0 || readable.length === 0) return;
+    const onclick = () => openRecent(readable, this.#context);
+    this.#prefixActions.prepend(h('button', { class: 'button', onclick }, icon('clock'), 'Recent deletions'));
   }
 
   /**
