@@ -1,8 +1,6 @@
 // Exporting, measuring and deleting a prefix. PREFIX_KEYS sets the size of the large one.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import { execFileSync } from 'node:child_process';
-import { program } from './cluster.mjs';
 import { button, confirm, dialog, pathOf, sharedNode, stored, transact } from './keys_support.mjs';
 import { screenshot, test } from './rig.mjs';
 
@@ -97,13 +95,12 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
     assert.equal(await count(node, 'wipe/'), PREFIX_KEYS - 2);
 
     await node.must('PUT', '/wipe/0', { body: 'a new value no longer stops it' });
-    await button(page, `${label(0)} anyway`).click();
-    await confirm(page, 'Close');
+    await confirm(page, `${label(0)} anyway`);
     assert.deepEqual([await count(node, 'wipe/'), await count(node, 'wiped-too/')], [0, 0]);
     assert.notEqual(await stored(node, 'wipe0'), null);
 });
 
-test('prefix: a deletion shows the command that undoes it', async (rig) => {
+test('prefix: a deletion offers its undo', async (rig) => {
     const node = await sharedNode(rig);
     const page = await rig.open(node, '#/keys');
     const cases = [['back/', 'back/a'], ["-it's $a/", "-it's $a/a"], ['odd\\x{ff}/', Buffer.from('odd\xff/a', 'latin1')]];
@@ -112,13 +109,13 @@ test('prefix: a deletion shows the command that undoes it', async (rig) => {
         await page.getByLabel('Starts with').fill(prefix);
         await page.waitForURL(new RegExp(`prefix=${prefix.slice(0, 3)}`));
         await button(page, 'Delete prefix').click();
-        await button(page, 'Delete 1 key').click();
-        const command = await page.getByLabel('The undo command').locator('code').textContent();
+        await confirm(page, 'Delete 1 key');
         await screenshot(page, 'undo');
         assert.equal(await stored(node, key), null);
-        execFileSync('sh', ['-c', command.replace('consens undo', '"$0" undo --yes'), program], { stdio: 'pipe' });
+        await button(page, 'Undo').click();
+        await page.getByText('1 key will be restored').waitFor();
+        await confirm(page, 'Undo');
         assert.equal(String(await stored(node, key)), 'kept');
-        await confirm(page, 'Close');
     }
 });
 
@@ -167,7 +164,6 @@ test('prefix: a token exports what it may read, and deletes only what it may wri
     await button(page, 'Delete 1 key').click();
     await page.getByText(/Nothing was changed.*does not end in/).waitFor();
     await page.getByLabel('Allow a partial prefix').check();
-    await button(page, 'Delete 1 key').click();
-    await confirm(page, 'Close');
+    await confirm(page, 'Delete 1 key');
     assert.equal(await count(node, 'p-ro/'), 1);
 });

@@ -289,7 +289,7 @@ export class ActionDialog {
     }
     this.dialog.close();
     if (outcome.next) outcome.next.open();
-    else toast(outcome.message);
+    else toast(outcome.message, outcome.offer);
   }
 
   /**

@@ -4,6 +4,7 @@
 /** @typedef {Record<string, string | number | boolean | null | undefined | ((event: never) => unknown)>} Attributes */
 
 const TOAST_MS = 5000;
+const OFFER_MS = 20_000;
 
 // Strokes on a grid of 24 by 24.
 const CIRCLE = 'M12 3a9 9 0 1 0 0 18a9 9 0 1 0 0-18';
@@ -225,10 +226,18 @@ export function openDialog(title, ...children) {
 /**
  * Confirms a finished action for a few seconds, also to screen readers.
  * @param {string} text
+ * @param {{label: string, open: () => void}} [offer] a button, for which the toast stays longer
  */
-export function toast(text) {
+export function toast(text, offer) {
   const message = h('div', { class: 'toast' }, icon('check'), text);
+  const remove = () => {
+    const hadFocus = message.contains(document.activeElement);
+    message.remove();
+    if (hadFocus) catchFocus(null);
+  };
+  const onclick = () => (remove(), offer?.open());
+  if (offer) message.append(h('button', { class: 'button small', onclick }, offer.label));
   document.querySelector('.toast')?.remove();
   document.getElementById('toasts')?.append(message);
-  setTimeout(() => message.remove(), TOAST_MS);
+  setTimeout(remove, offer ? OFFER_MS : TOAST_MS);
 }

@@ -1,16 +1,16 @@
 // Deletes all keys with a prefix, after saying how many they are, and which other keys are deleted with them.
 
 import { ActionDialog, isConflict } from './action.js';
-import { ApiError, ROOT, connection, explain, json, send } from './api.js';
+import { ApiError, explain, json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
-import { copyBox, quote } from './curl.js';
-import { fill, h, notice, openDialog } from './dom.js';
+import { fill, h, notice } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { askToForce, ownedList } from './keys_delete.js';
 import { openExport } from './keys_export.js';
 import { HeldLocks, locksWarning } from './keys_locks.js';
 import { folderOf, idOf, keyName, rootsOf } from './keys_names.js';
 import { clearRequest, keysRequest, ownedCountsRequest, readOwned, resultsOf } from './keys_requests.js';
+import { undoable } from './keys_undo.js';
 
 /** @typedef {import('./action.js').Attempt} Attempt */
 /** @typedef {import('./action.js').Question} Question */
@@ -125,29 +125,11 @@ function signatureOf({ count, keys }) {
 }
 
 /**
- * @param {Uint8Array} prefix
- * @param {number} revision of the deletion
- * @param {string} title
- */
-function openUndo(prefix, revision, title) {
-  // Any beginning of the prefix selects the same write, so the command omits what a shell cannot take.
-  const [text] = new TextDecoder('utf-8', { ignoreBOM: true }).decode(prefix).split(/[\p{C}\ufffd]/u);
-  const scope = `${text.endsWith('/') ? '' : '--partial '}${text.startsWith('-') ? '-- ' : ''}${quote(text)}`;
-  const words = /[^/:]/.test(text) ? `${revision} ${scope}` : revision;
-  const target = connection.isProxied ? '' : `--endpoints ${quote(ROOT)} `; // the command needs a node's own ports
-  const close = h('button', { class: 'button', onclick: () => dialog.close() }, 'Close');
-  const dialog = openDialog(title,
-    h('p', {}, 'While the history has the keys, this command previews an undo.'),
-    copyBox(`consens undo ${target}${words}`, 'The undo command'),
-    h('div', { class: 'actions' }, close));
-  close.focus();
-}
-
-/**
  * @param {Uint8Array} prefix not empty
  * @param {import('./session.js').Context} context
  */
-export function openClear(prefix, { rights }) {
+export function openClear(prefix, context) {
+  const { rights } = context;
   /** @type {Survey | null} */
   let shown = null;
   /** Whether `shown` is a later count than the first one. */
@@ -268,8 +250,7 @@ export function openClear(prefix, { rights }) {
     const { revision, results } = /** @type {{revision: number, results: {value?: string}[]}} */ (json(reply));
     const owned = shown?.outside.count ? ', and the keys that they owned' : '';
     const message = `Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`;
-    if (consents.has('force')) return message;
-    return { message, next: { label: 'Undo…', open: () => openUndo(prefix, revision, message) } };
+    return consents.has('force') ? message : undoable(message, revision, context);
   }
 
   write.cancel.before(

@@ -7,6 +7,7 @@ import { formatCount, plural } from './format.js';
 import { lockWarning } from './keys_locks.js';
 import { keyName, rootsOf } from './keys_names.js';
 import { deleteRequest, readKey, readOwned } from './keys_requests.js';
+import { undoable } from './keys_undo.js';
 import { ValueView } from './keys_value.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
@@ -38,7 +39,8 @@ export function askToForce({ code }) {
  * @param {Item} item
  * @param {import('./session.js').Context} context
  */
-export function openDelete(item, { rights, signal }) {
+export function openDelete(item, context) {
+  const { rights, signal } = context;
   /** The key as it was read last. */
   let current = item;
   /** @type {string | null} identifies the owned keys that the dialog showed first; null if it could not list them */
@@ -55,9 +57,9 @@ export function openDelete(item, { rights, signal }) {
     request: ({ idempotencyKey, consents }) =>
       deleteRequest(consents.has('changed') ? current : item, idempotencyKey, consents.has('force')),
     check,
-    run: async (request) => {
-      await send(request);
-      return 'Key deleted';
+    run: async (request, { consents }) => {
+      const revision = Number((await send(request)).headers.get('Consens-Revision'));
+      return consents.has('force') ? 'Key deleted' : undoable('Key deleted', revision, context);
     },
     onRefused: async (refusal) =>
       (isConflict(refusal) ? onConflict(await readKey(item.key, null, signal)) : askToForce(refusal)),

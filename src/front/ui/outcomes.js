@@ -6,6 +6,7 @@ import { fill, h, notice } from './dom.js';
  * @typedef {object} Outcome
  * @property {string} message
  * @property {{label: string, open: () => void}} [next] a dialog that follows, such as that of a new token
+ * @property {{label: string, open: () => void}} [offer] a dialog that the user may open, such as that of an undo
  */
 
 /**
@@ -21,12 +22,13 @@ export function createReport() {
   };
   const button = (/** @type {string} */ label, /** @type {() => void} */ onclick) =>
     h('button', { type: 'button', class: 'button small', onclick }, label);
-  return (kind, { message, next }) => {
+  return (kind, { message, next, offer }) => {
     // Dismissing an unknown outcome only hides it, so that its result still appears.
     const close = next
       ? button(next.label, () => (dismiss(), next.open()))
       : button('Dismiss', kind === 'warning' ? () => fill(report) : dismiss);
-    fill(report, notice(kind, h('div', { class: 'row' }, h('p', { class: 'spacer' }, message), close)));
+    const offered = offer && button(offer.label, () => (dismiss(), offer.open()));
+    fill(report, notice(kind, h('div', { class: 'row' }, h('p', { class: 'spacer' }, message), offered, close)));
   };
 }
 
