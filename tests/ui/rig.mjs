@@ -1,42 +1,31 @@
-// The rig of the browser tests: one Chromium for all, real nodes, and pages that fail their test when they
-// misbehave. README.md has an example.
-import assert from 'node:assert/strict';
+// The rig of the browser tests: real nodes, and pages that fail their test when they misbehave.
+// README.md has an example.
 import path from 'node:path';
-import nodeTest from 'node:test';
+import { LAUNCHERS } from './browsers.mjs';
 import { Cluster, DEADLINE_MS } from './cluster.mjs';
-import { load, root } from './modules.mjs';
+import { root } from './modules.mjs';
 
 export { until } from './cluster.mjs';
 
-const TEST_TIMEOUT_MS = 90_000;
-
-// This list replaces Playwright's own, so it repeats most of that. The last two features would load
-// the address bar's popups into each new window, at a second of processor time each.
-const DISABLED_FEATURES = [
-    'AcceptCHFrame', 'AvoidUnnecessaryBeforeUnloadCheckSync', 'DestroyProfileOnBrowserClose', 'HttpsUpgrades',
-    'LensOverlay', 'MediaRouter', 'PaintHolding', 'ThirdPartyStoragePartitioning', 'Translate',
-    'WebUIOmniboxPopup', 'WebUIOmniboxAimPopup',
-];
-
-// The resolver rule leaves the browser only loopback, which also has all names under .test.
-const CHROMIUM_FLAGS = [
-    '--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run',
-    '--no-proxy-server', '--disable-gpu', `--disable-features=${DISABLED_FEATURES.join(',')}`,
-    '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
-];
-
-const tests = [];
-const sharedClusters = new Map();
-let browser;
+/** The declared tests, each as {name, body}. run.mjs takes them after each file. */
+export const declared = [];
 
 /** Declares a test. `body` gets a Rig. */
 export function test(name, body) {
-    tests.push({ name, body });
+    declared.push({ name, body });
 }
 
-/** Saves build/ui/screenshots/NAME.png, and returns its path. `options` are Playwright's, such as fullPage. */
+// For a screenshot in Firefox, Playwright inserts a style element, which the page's policy refuses.
+const restyledPages = new WeakSet();
+
+/**
+ * Saves build/ui/screenshots/NAME.png, or firefox/NAME.png there, and returns its path. `options` are Playwright's,
+ * such as fullPage.
+ */
 export async function screenshot(page, name, options = {}) {
-    const file = path.join(root, 'build/ui/screenshots', `${name}.png`);
+    const isFirefox = page.context().browser().browserType().name() === 'firefox';
+    if (isFirefox) restyledPages.add(page);
+    const file = path.join(root, 'build/ui/screenshots', isFirefox ? 'firefox' : '', `${name}.png`);
     await page.screenshot({ path: file, animations: 'disabled', ...options });
     return file;
 }
@@ -60,14 +49,49 @@ async function observe(page, report) {
         (event) => window.reportViolation(`${event.violatedDirective} ${event.blockedURI}`)));
 }
 
+/** A browser and the shared clusters, for tests that run one after the other. Each starts at its first use. */
+export class Lane {
+    #browser;
+    #clusters = new Map();
+
+    constructor(browserName) {
+        this.browserName = browserName;
+    }
+
+    browser() {
+        return this.#browser ??= LAUNCHERS[this.browserName]();
+    }
+
+    cluster(options) {
+        return this.#clusters.getOrInsertComputed(JSON.stringify(options), () => new Cluster(options).start());
+    }
+
+    async release() {
+        await Promise.allSettled([
+            this.#browser?.then((browser) => browser.close()),
+            ...this.#clusters.values().map(async (cluster) => (await cluster).destroy()),
+        ]);
+    }
+}
+
 /** The resources of one test. They are released when it ends. */
-class Rig {
+export class Rig {
+    #lane;
     #pages = [];
     #ownClusters = [];
     #usedClusters = new Set();
     #problems = [];
     #allowed = [];
     #deferred = [];
+
+    constructor(lane) {
+        this.#lane = lane;
+    }
+
+    /** 'chromium' or 'firefox'. */
+    get browserName() {
+        return this.#lane.browserName;
+    }
 
     /** Starts a cluster for this test alone: {nodes = 3, secure = false, settings = ''}. */
     cluster(options) {
@@ -79,19 +103,14 @@ class Rig {
 
     /** The cluster of all tests that pass the same options. Keep to your own key prefix, and end no node. */
     async sharedCluster({ nodes = 3, secure = false, settings = '' } = {}) {
-        const name = `${nodes} ${secure} ${settings}`;
-        if (!sharedClusters.has(name)) sharedClusters.set(name, new Cluster({ nodes, secure, settings }).start());
-        const cluster = await sharedClusters.get(name);
+        const cluster = await this.#lane.cluster({ nodes, secure, settings });
         this.#usedClusters.add(cluster);
         return cluster;
     }
 
     /** A blank Playwright page with its own storage. `options` are those of a context: viewport, colorScheme. */
     async page(options = {}) {
-        browser ??= load('playwright-core').chromium.launch({
-            executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: CHROMIUM_FLAGS,
-        });
-        const context = await (await browser).newContext({
+        const context = await (await this.#lane.browser()).newContext({
             viewport: { width: 1280, height: 800 }, locale: 'en-US', timezoneId: 'UTC',
             ignoreHTTPSErrors: true, // each secure cluster has a CA of its own
             ...options,
@@ -99,7 +118,9 @@ class Rig {
         context.setDefaultTimeout(DEADLINE_MS);
         const page = await context.newPage();
         this.#pages.push(page);
-        await observe(page, (problem) => this.#problems.push(problem));
+        await observe(page, (problem) => {
+            if (!restyledPages.has(page) || !problem.includes('style-src-elem')) this.#problems.push(problem);
+        });
         return page;
     }
 
@@ -122,13 +143,13 @@ class Rig {
 
     /** Saves a screenshot of each page, and returns lines that help to explain a failure. */
     async evidence(name) {
-        const shots = await Promise.allSettled(
-            this.#pages.map((page, i) => screenshot(page, `failed-${name.replace(/\W+/g, '-')}-${i}`)));
+        const stem = `failed-${name.replace(/\W+/g, '-')}`;
+        const shots = await Promise.allSettled(this.#pages.map((page, i) => screenshot(page, `${stem}-${i}`)));
         return [
             ...[...this.#usedClusters].map((cluster) => `${cluster.logs()}\nlogs: ${cluster.keepLogs()}`),
             ...this.takeProblems(),
             ...shots.map((shot) => `screenshot: ${shot.value ?? shot.reason.message}`),
-            `repeat: make ui NAMED='^${name.replace(/[^\w ]/g, '.')}'`,
+            `repeat: make ui UI_BROWSER=${this.browserName} NAMED='^${name.replace(/[^\w ]/g, '.')}'`,
         ];
     }
 
@@ -142,25 +163,4 @@ class Rig {
         this.#deferred.forEach((release) => release());
         this.#ownClusters.forEach((cluster) => cluster.destroy());
     }
-}
-
-/** Runs the declared tests whose names match, one after the other. */
-export async function runTests(pattern) {
-    for (const { name, body } of tests.filter((each) => pattern.test(each.name))) {
-        const rig = new Rig();
-        await nodeTest(name, { timeout: TEST_TIMEOUT_MS }, async () => {
-            try {
-                await body(rig);
-                assert.deepEqual(rig.takeProblems(), []);
-            } catch (error) {
-                console.log((await rig.evidence(name)).join('\n'));
-                throw error;
-            }
-        });
-        await rig.release();
-    }
-    await Promise.allSettled([
-        browser?.then((open) => open.close()),
-        ...[...sharedClusters.values()].map(async (cluster) => (await cluster).destroy()),
-    ]);
 }

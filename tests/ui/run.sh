@@ -17,6 +17,6 @@ proxies)
     tests/deploy/kubernetes/tools.sh traefik
     PATH=$PATH:$PWD/build/kubernetes/bin PROXIES='nginx caddy traefik' exec tests/ui/run.sh test tests/ui/test_proxy_{recipes,commands}.mjs
     ;;
-test) exec node --test-reporter=./tests/ui/reporter.mjs tests/ui/run.mjs "${files[@]}" ;;
+test) exec node tests/ui/run.mjs "${files[@]}" ;;
 *) echo "usage: run.sh tsc|eslint|openapi|proxies|test [FILE...]" >&2 && exit 2 ;;
 esac
