@@ -308,7 +308,7 @@ test('editor: a save stores the TTL and the owner that the form shows', async (r
         return [headers['consens-ttl-ms'], headers['consens-owner']];
     };
     const page = await rig.open(node, '#/keys?prefix=life/');
-    rig.allow(/status of 412/);
+    rig.allow(/status of (404|412)/);
     await button(page, 'New key').click();
     await page.keyboard.type('k\n');
     await page.getByText('Saving changes the TTL from 1h to none.').waitFor();
@@ -323,7 +323,7 @@ test('editor: a save stores the TTL and the owner that the form shows', async (r
     assert.deepEqual(await lifetime(), ['5400000', 'life/owner']);
 
     await button(page, 'History').click();
-    await dialog(page).getByText('old').first().click();
+    await dialog(page).getByText('old', { exact: true }).first().click();
     await dialog(page).getByRole('button', { name: /^Restore/ }).click();
     await page.getByText('Saving changes the TTL from 90m to 1h, and the owner from life/owner to none.').waitFor();
     await confirm(page, 'Restore');

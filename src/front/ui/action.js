@@ -176,7 +176,7 @@ export class ActionDialog {
   offer(headline, text, ...answers) {
     fill(this.#question,
       notice('warning', h('p', {}, h('strong', {}, headline), ' ', text), h('div', { class: 'row' }, ...answers)));
-    this.#question.focus();
+    this.#question.focus({ preventScroll: true });
   }
 
   /** @param {Question} question */
@@ -259,7 +259,7 @@ export class ActionDialog {
   async #prepare() {
     this.#action.request(this.#attempt);
     if (!this.#form.reportValidity()) return null;
-    this.submit.focus();
+    this.submit.focus({ preventScroll: true });
     this.#setBusy(true);
     const question = await this.#action.check?.(this.#attempt);
     if (question) this.ask(question);

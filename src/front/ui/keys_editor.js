@@ -3,7 +3,7 @@
 
 import { ActionDialog, choice, isConflict, randomId } from './action.js';
 import { send } from './api.js';
-import { display, toText } from './bytes.js';
+import { display, toText, visible } from './bytes.js';
 import { fill, h, notice, openDialog, textField, toast } from './dom.js';
 import { diffView } from './keys_diff.js';
 import { DRAFTS_MAX, drafts } from './keys_drafts.js';
@@ -197,10 +197,16 @@ class Editor {
 
   /** @returns {Question} */
   #askToOverwrite() {
-    const question = { text: '', consent: 'overwrite' };
-    if (!this.#stored) return { ...question, headline: 'Create the key again?', answer: 'Create it' };
-    const keep = choice('Keep the stored value', () => this.#write.cancel.click());
-    return { ...question, headline: 'Replace the stored value?', answer: 'Overwrite with mine', others: [keep] };
+    const stored = this.#stored;
+    const consent = 'overwrite';
+    if (!stored) return { headline: 'Create the key again?', text: 'It is gone now.', answer: 'Create it', consent };
+    const author = stored.user ? visible(stored.user) : 'Another write';
+    const changes = this.#lifetime.changesFrom(lifetimeOf(stored)).map((change) => ` This also changes ${change}.`);
+    return {
+      headline: 'Replace the stored value?', text: `${author} put it there.${changes.join('')}`,
+      answer: 'Overwrite with mine', consent,
+      others: [choice('Keep the stored value', () => this.#write.cancel.click())],
+    };
   }
 
   /**

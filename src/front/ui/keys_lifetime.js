@@ -46,12 +46,13 @@ export class LifetimeInput {
   }
 
   /**
-   * Throws if the input is invalid.
    * @param {Lifetime} stored
    * @returns {string[]} a phrase for each field that differs
    */
   changesFrom(stored) {
-    const typed = lifetimeOf(this.read());
+    const { ttl, owner } = this.state();
+    const ttlMs = parseDuration(ttl);
+    const typed = { ttl: ttlMs ? durationText(ttlMs) : ttl.trim(), owner: display(parseKey(owner)) };
     return /** @type {const} */ ([['ttl', 'TTL'], ['owner', 'owner']])
       .filter(([field]) => typed[field] !== stored[field])
       .map(([field, name]) => `the ${name} from ${stored[field] || 'none'} to ${typed[field] || 'none'}`);
@@ -59,12 +60,7 @@ export class LifetimeInput {
 
   /** @param {Item | null} stored the key that a save replaces */
   drawEffect(stored) {
-    try {
-      update(this.#effect, stored && this.#describe(stored));
-    } catch {
-      // The message appears when the form is submitted.
-      update(this.#effect);
-    }
+    update(this.#effect, stored && this.#describe(stored));
   }
 
   /** @param {Item} stored */
