@@ -41,7 +41,9 @@ test('callers: only an admin sees the callers of all nodes, the brakes, and a si
     await screenshot(page, 'callers');
     await page.setViewportSize({ width: 360, height: 700 });
     await screenshot(page, 'callers-narrow');
-    assert.ok(await page.locator('html').evaluate((html) => html.scrollWidth <= html.clientWidth));
+    for (const part of await page.locator('html, .callers > .live').all()) {
+        assert.ok(await part.evaluate((element) => element.scrollWidth <= element.clientWidth));
+    }
 
     // Only the brake on the whole address also hits the viewer.
     await other.must('PUT', pathOf('jobs/a'), { token });
@@ -114,23 +116,32 @@ test('callers: the keyboard sets and releases a brake, also one that refuses the
     assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Brake 127.0.0.1');
     await screenshot(page, 'callers-dark');
 
-    await page.keyboard.press('Shift+Tab'); // the table
-    await page.keyboard.press('Shift+Tab');
+    await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
-    await buttonOf(dialog, 'Release').press('Enter');
+    await buttonOf(dialog, 'Release').press('Space');
     await buttonOf(page, 'Release 127.0.0.1').waitFor({ state: 'detached' });
     assert.deepEqual(await brakesOf(node), []);
     await node.must('GET', '/k');
+    await page.locator('.callers:focus-within').waitFor();
 
-    // Among callers without names, the page cannot tell which address is its own. The focus follows its row.
+    // A heavier caller does not take the place under the pointer. Afterwards, the focus follows its row.
     await buttonOf(page, 'Brake 127.0.0.1').focus();
+    await buttonOf(page, 'Brake 127.0.0.1').hover();
     await until(async () => {
         const put = http.request(`${node.url}/k`, { method: 'PUT', localAddress: '127.0.0.2', agent: false });
         const [response] = await once(put.end(Buffer.alloc(500_000)), 'response');
         response.resume();
-        assert.match(await page.locator('tbody th').first().textContent(), /^127\.0\.0\.2/);
+        return buttonOf(page, 'Sort').isVisible();
     });
+    assert.equal(await page.locator('button:hover').getAttribute('aria-label'), 'Brake 127.0.0.1');
+    await page.mouse.move(0, 0);
+    await page.locator('tbody th').first().getByText('127.0.0.2').waitFor();
     assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Brake 127.0.0.1');
+    // Among callers without names, the page cannot tell which address is its own.
     await buttonOf(page, 'Brake 127.0.0.2').click();
     await dialog.getByText('This brake may apply to your own requests.').waitFor();
+
+    rig.allow(/net::ERR_/);
+    await node.kill();
+    await page.getByText('These figures are from').waitFor();
 });
