@@ -63,6 +63,7 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     await card(page, n2).getByText('Unreachable').waitFor();
     await page.getByRole('region', { name: 'Warnings' }).getByText('n2').first().waitFor();
     assert.equal(await tolerated(), '0');
+    assert.equal(await page.locator('dt:text("Voters up") + dd').textContent(), '2 of 3 2 needed');
     assert.equal(await card(page, n2).getByText('Unknown').count(), 2);
     await screenshot(page, 'cluster-degraded');
 
@@ -133,37 +134,13 @@ test('the keyboard hands over leadership, and polling keeps the focus and the se
     assert.equal(await cluster.leader(), target);
     assert.equal(await focusedText(page), 'Hand over leadership');
 
-    const link = card(page, cluster.nodes[1]).getByRole('link');
-    await link.focus();
+    assert.equal(await page.locator('.nodes a').count(), 0);
     await card(page, target).getByRole('heading').evaluate((name) => getSelection().selectAllChildren(name));
     await n1.must('PUT', '/cluster-view/key', { body: 'v' });
     await until(async () => /^[\d.]+ ms$/.test(await plot(page, 'Latency').locator('dd').first().textContent()));
     await card(page, target).getByText('Leader').waitFor();
-    assert.equal(await focusedText(page), await link.textContent());
+    assert.equal(await focusedText(page), 'Hand over leadership');
     assert.equal(await page.evaluate(() => String(getSelection())), target.name);
-});
-
-test('a member is demoted and removed, and a refusal is explained', async (rig) => {
-    rig.allow(/status of 409/);
-    const { nodes: [n1, n2, n3] } = await rig.cluster({ nodes: 3 });
-    await until(async () => (await n1.must('GET', '/-/members')).json().level >= 5);
-    const page = await rig.open(n1);
-    const change = async (node, label) => {
-        await page.getByRole('button', { name: 'Change members' }).click();
-        await page.getByRole('radio', { name: node.name }).check();
-        await page.getByRole('radio', { name: label }).check();
-        if (node === n1) await page.getByLabel('n1 serves this page').check();
-        await page.getByRole('button', { name: 'Apply' }).click();
-    };
-    await heading(page, /^All 3 nodes/);
-    await change(n3, 'Make it a replica');
-    await card(page, n3).getByText('Replica').waitFor();
-    assert.equal(await page.locator('dt:text("Quorum") + dd').textContent(), '2 of 2');
-    await change(n2, 'Remove it');
-    await card(page, n2).waitFor({ state: 'detached' });
-    await change(n1, 'Remove it');
-    await page.getByRole('dialog').getByRole('alert').getByText(/nothing was changed/i).waitFor();
-    await screenshot(page, 'change-members');
 });
 
 test('behind a path prefix, a whole backup is saved and a truncated one is not', async (rig) => {

@@ -1,8 +1,7 @@
-// The dialogs that hand over leadership, change members and download a backup.
+// The dialog that downloads a backup, and a group of radio buttons for the other dialogs of administrators.
 
 import { ActionDialog } from './action.js';
-import { receive, send } from './api.js';
-import { visible } from './bytes.js';
+import { receive } from './api.js';
 import { fill, h } from './dom.js';
 import { formatBytes } from './format.js';
 import { monitor } from './monitor.js';
@@ -12,37 +11,6 @@ const BACKUP_TIMEOUT_MS = 11 * 60_000;
 // Chunks are moved into blobs of this size, which the browser may keep on disk.
 const BLOB_BYTES = 16 << 20;
 const BLOB_URL_MS = 60_000;
-
-/** The members that can become the leader. */
-export function findCandidates() {
-  return monitor.members.filter(({ role, membership }) => role === 'follower' && membership === 'voter');
-}
-
-export function openHandOver() {
-  const candidates = findCandidates();
-  if (candidates.length === 0) return;
-  let target = candidates[0].name;
-  new ActionDialog({
-    title: 'Hand over leadership',
-    verb: 'Hand over',
-    content: [
-      h('p', { class: 'muted' }, 'Requests are delayed by a few milliseconds, but do not fail.'),
-      radioGroup('New leader', candidates.map(({ name }) => name), visible, (name) => (target = name)),
-    ],
-    request: () => ({ method: 'POST', path: `/-/leader?to=${encodeURIComponent(target)}` }),
-    run: async (request) => {
-      await send(request);
-      return `${visible(target)} is now the leader.`;
-    },
-    doubt: 'The leader may still change.',
-  });
-}
-
-const CHANGES = [
-  { label: 'Make it a voter', method: 'POST', suffix: '/promote', result: 'is now a voter' },
-  { label: 'Make it a replica', method: 'POST', suffix: '/demote', result: 'is now a replica' },
-  { label: 'Remove it', method: 'DELETE', suffix: '', result: 'was removed' },
-];
 
 /**
  * @template T
@@ -57,39 +25,6 @@ export function radioGroup(title, values, label, select) {
       h('input', { type: 'radio', name: title, checked: index === 0, onchange: () => select(value) }), label(value)));
   return h('div', { class: 'field', role: 'radiogroup', 'aria-label': title },
     title, h('div', { class: 'row' }, ...choices));
-}
-
-export function openMemberChange() {
-  const names = monitor.members.map(({ name }) => name);
-  let [target] = names;
-  let [change] = CHANGES;
-  const own = monitor.status?.node ?? '';
-  const consent = h('input', { type: 'checkbox' });
-  const guard = h('label', { class: 'choice', hidden: true }, consent,
-    `${visible(own)} serves this page, which stops working when it exits. Remove it anyway.`);
-  const updateGuard = () => {
-    consent.required = target === own && change.method === 'DELETE';
-    guard.hidden = !consent.required;
-  };
-  new ActionDialog({
-    title: 'Change members',
-    verb: 'Apply',
-    content: [
-      h('p', { class: 'muted' },
-        'A replica serves requests, but has no vote. A removed node exits. A change that could stop the cluster is ',
-        'refused.'),
-      h('div', { class: 'stack', onchange: updateGuard },
-        radioGroup('Member', names, visible, (name) => (target = name)),
-        radioGroup('Change', CHANGES, ({ label }) => label, (chosen) => (change = chosen))),
-      guard,
-    ],
-    request: () => ({ method: change.method, path: `/-/members/${encodeURIComponent(target)}${change.suffix}` }),
-    run: async (request) => {
-      await send(request);
-      return `${visible(target)} ${change.result}.`;
-    },
-    doubt: 'The change may still happen.',
-  });
 }
 
 /**

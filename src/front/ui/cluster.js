@@ -1,13 +1,16 @@
-// The cluster view: health, warnings and nodes, above the plots.
+// The cluster view: health, warnings and nodes, above the plots and the users' shares.
 
-import { findCandidates, openBackup, openHandOver, openMemberChange } from './admin.js';
+import { openBackup } from './admin.js';
 import { explain } from './api.js';
 import { visible } from './bytes.js';
 import { fill, h, icon, notice, patch } from './dom.js';
 import { formatBytes, formatCount, formatDuration, plural, formatTime } from './format.js';
 import { openJoin } from './join.js';
-import { monitor, pageOf } from './monitor.js';
+import { findCandidates, hasRemovedOwnNode, openHandOver, openMemberChange } from './members.js';
+import { monitor } from './monitor.js';
 import { createActivity } from './plots.js';
+import { describeShares } from './shares.js';
+import { membersOf } from './tolerance.js';
 
 /** @typedef {import('./monitor.js').Status} Status */
 /** @typedef {import('./monitor.js').Member} Member */
@@ -49,11 +52,12 @@ function fact(label, value, format, note) {
 
 /** @param {Status | null} status */
 function headline(status) {
-  const isKnown = status && !monitor.isStale;
+  const isKnown = status && !monitor.isStale && !hasRemovedOwnNode();
   // `health` is this node's, while the headline speaks of all.
   const health = status?.health === 'ok' && status.findings?.length ? 'degraded' : status?.health;
   const tone = isKnown && health ? HEALTH_TONES[health] : 'neutral';
-  const unknown = monitor.isStale ? 'The state of the cluster is unknown.' : 'Loading…';
+  const unknown = status && hasRemovedOwnNode() ? `${visible(status.node)} is no longer a member of the cluster.`
+    : monitor.isStale ? 'The state of the cluster is unknown.' : 'Loading…';
   return [
     h('span', { class: `health-icon ${tone}` }, icon(tone === 'neutral' ? 'clock' : tone)),
     h('div', {},
@@ -74,10 +78,11 @@ function reach(status) {
 /** @param {Status | null} status */
 function totals(status) {
   const quota = status?.bytes_max;
-  const voters = monitor.members.filter(({ membership }) => membership === 'voter');
+  const voters = membersOf('voter');
+  const up = voters.filter(({ role }) => role !== 'unheard').length;
   return [
     fact('Failures tolerated', status?.failures_tolerated, formatCount),
-    fact('Quorum', status?.quorum, formatCount, `of ${voters.length}`),
+    fact('Voters up', status?.quorum, () => `${up} of ${voters.length}`, `${status?.quorum} needed`),
     fact('Keys', status?.keys, formatCount),
     fact('Data', status?.bytes, formatBytes, typeof quota === 'number' && `of ${formatBytes(quota)}`),
     fact('Revision', status?.revision, formatCount),
@@ -108,7 +113,6 @@ function nodeCard(member) {
   // A node that cannot serve does not know how far the others have got.
   const isDown = isOwn && member.report?.serves === false;
   const [state, stateTone] = describeState(member);
-  const page = isOwn || isAway ? null : pageOf(member);
   const address = visible(member.url?.replace(/^\w+:\/\//, '') ?? '');
   return h('li', { class: `card node ${stateTone ?? tone}`, 'aria-label': member.name },
     h('div', { class: 'row' },
@@ -116,7 +120,7 @@ function nodeCard(member) {
       h('span', { class: 'hint spacer' }, isOwn && 'this node'),
       kind && !isShownAsKind && h('span', { class: 'hint' }, member.membership),
       h('span', { class: 'badge' }, role)),
-    h('p', { class: 'address mono' }, page ? h('a', { href: page }, address) : address),
+    h('p', { class: 'address mono' }, address),
     h('dl', { class: 'number' },
       fact('Lag', isAway || isDown ? null : member.behind, (slots) => (slots ? plural(slots, 'slot') : 'None')),
       isAway
@@ -148,6 +152,7 @@ export function mount(root, { rights }) {
   const warnings = h('section', { class: 'warnings live', 'aria-label': 'Warnings' });
   const nodes = h('ul', { class: 'nodes live' });
   const activity = createActivity();
+  const shares = h('section', { class: 'shares', 'aria-label': 'Shares of the store' });
   const handOver = actionButton('swap', 'Hand over leadership', openHandOver);
   const add = actionButton('plus', 'Add member', openJoin);
   const change = actionButton('edit', 'Change members', openMemberChange);
@@ -163,6 +168,8 @@ export function mount(root, { rights }) {
     // A starting node reports no members, and those from before its restart are stale.
     patch(nodes, ...(status?.quorum === undefined ? [] : members.map(nodeCard)));
     activity.render();
+    patch(shares, ...describeShares(status));
+    shares.hidden = !shares.firstChild;
     handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));
     add.setAttribute('aria-disabled', String(isStale || !status?.leader));
     change.setAttribute('aria-disabled', String(isStale || !status?.leader || members.length < 2));
@@ -178,7 +185,7 @@ export function mount(root, { rights }) {
           h('h2', { class: 'spacer' }, 'Nodes'),
           rights.admin && h('div', { class: 'row' }, handOver, add, change, backup)),
         nodes),
-      activity.element));
+      activity.element, shares));
   render();
   monitor.addEventListener('change', render);
   return () => monitor.removeEventListener('change', render);
