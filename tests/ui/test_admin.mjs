@@ -74,7 +74,7 @@ test('admin: a lost response to a token is an unknown outcome, and the curl line
     await page.getByText('lost was revoked already').waitFor();
 });
 
-test("admin: the page's command adds a member, and removing the page's own node needs a second yes", async (rig) => {
+test("admin: the page's command adds a member, and the only voter keeps its vote", async (rig) => {
     rig.allow(/status of 401/);
     const cluster = await rig.cluster({ nodes: 1, secure: true });
     const page = await openAsAdmin(rig, cluster, '#/');
@@ -97,9 +97,9 @@ test("admin: the page's command adds a member, and removing the page's own node 
     await button(page, 'Close').click();
 
     await button(page, 'Change members').click();
-    await page.getByRole('radio', { name: 'Remove it' }).check();
-    const isValid = () => dialog(page).locator('form').evaluate((form) => form.checkValidity());
-    assert.equal(await isValid(), false);
-    await page.getByLabel('n1 serves this page').check();
-    assert.equal(await isValid(), true);
+    await page.getByRole('radio', { name: 'n1' }).check();
+    await dialog(page).getByText('n1 is the only voter').waitFor();
+    await page.getByRole('radio', { name: 'n2' }).check();
+    await page.getByRole('radio', { name: 'Make it a voter' }).check();
+    await dialog(page).getByText('0 now, 0 afterwards. With two voters, the cluster needs both').waitFor();
 });

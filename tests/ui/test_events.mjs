@@ -31,7 +31,8 @@ test('an outage blames only the nodes that are down', async (rig) => {
     await reads(page, 'lost-majority', 'n2 has no quorum and cannot serve: n1 and n3 are unreachable.',
         '2 of 3 nodes cannot be reached from n2 (no response from n1, n3); writes and linearizable reads need a '
         + 'quorum of 2. Start or reconnect the missing nodes; local reads (consistency=local) still work. If their '
-        + 'disks are permanently lost, see recovery.md.', 'Unknown', 'Cannot serve', 'Unknown');
+        + 'disks are permanently lost, see recovery.md. The package has the manuals in /usr/share/doc/consens, and '
+        + 'the source in config/docs.', 'Unknown', 'Cannot serve', 'Unknown');
 
     n1.start();
     n3.start();

@@ -29,6 +29,10 @@ const STREAM_TIMEOUT_MS = 40_000;
 // Each request renews the cookie, so that of a crashed tab soon expires.
 const MASK_SECONDS = 60;
 
+// The node's messages name a manual without its place.
+const MANUAL = /(?<=[ (])[a-z-]+\.md\b/;
+const MANUALS_PLACE = 'The package has the manuals in /usr/share/doc/consens, and the source in config/docs.';
+
 /** The URL of the API, without a final slash. The page is at ROOT/-/ui/, also behind a proxy's path prefix. */
 export const ROOT = new URL('../..', location.origin + location.pathname).href.slice(0, -1);
 
@@ -59,7 +63,8 @@ export class ApiError extends Error {
 export function explain(error) {
   const text = error instanceof Error ? error.message : String(error);
   // A message may start with a node's name, which must keep its case.
-  return text.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()).replace(/(?<![.?!])$/, '.');
+  const sentence = text.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()).replace(/(?<![.?!])$/, '.');
+  return MANUAL.test(text) && !text.includes(MANUALS_PLACE) ? `${sentence} ${MANUALS_PLACE}` : sentence;
 }
 
 /** Emits "change" when `online` changes, and "unauthorized" when the node rejects the current credential. */
