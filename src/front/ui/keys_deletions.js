@@ -31,10 +31,11 @@ const LEASE_NAME = /\/[0-9a-f]{1,16}$/;
 const MARKER_NAME = /\/\.consens-lock($|\/)/;
 
 /** @param {Listed} change */
-function isShortLived({ key, previous }) {
-  if (previous?.ttl_ms && previous.ttl_ms <= SHORT_TTL_MS) return true;
-  if (!previous?.lease && !previous?.owner) return false;
-  return (previous.lease ? LEASE_NAME : MARKER_NAME).test(display(fromJson(key ?? '')));
+function isShortLived({ key, reason, previous }) {
+  const isNamed = (/** @type {RegExp} */ pattern) => pattern.test(display(fromJson(key ?? '')));
+  if (previous?.lease) return isNamed(LEASE_NAME);
+  // A lasting owner may have short-lived keys.
+  return reason === 'owner' ? isNamed(MARKER_NAME) : (previous?.ttl_ms ?? Infinity) <= SHORT_TTL_MS;
 }
 
 /**

@@ -73,7 +73,7 @@ function lifetimeFacts(from, to) {
     return h('div', {}, h('dt', {}, name, isChanged && ' changed'),
       isChanged ? h('dd', { class: 'history-changed' }, old, ' → ', next) : h('dd', {}, next));
   });
-  return (from ?? to) && h('dl', { class: 'facts' }, ...facts);
+  return [before, after].some(({ TTL, Owner }) => TTL || Owner) && h('dl', { class: 'facts' }, ...facts);
 }
 
 /** @param {Uint8Array} value */

@@ -47,7 +47,7 @@ class Row {
           ownedCount > 0 && h('span', { class: 'muted' }, ` (${owned})`)),
         h('p', { class: 'deletion-keys' },
           ...keys.flatMap((key, index) => [index > 0 && ', ', keyName(key)]), count > keys.length && ', …'),
-        h('p', { class: 'hint number' }, this.#time, `revision ${revision}`)),
+        h('p', { class: 'hint number' }, this.#time, h('span', {}, `revision ${revision}`))),
       h('div', { class: 'row' }, this.#state, this.#button));
   }
 

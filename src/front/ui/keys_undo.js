@@ -41,7 +41,7 @@ function stepList(headline, steps) {
  * @param {Plan} plan
  * @param {import('./session.js').Rights} rights
  */
-function describe({ steps, isFinal }, rights) {
+function describe({ steps, isPaged, isFinal }, rights) {
   const group = (/** @type {Step['action']} */ action, /** @type {string} */ text) => {
     const members = steps.filter((step) => step.action === action);
     return members.length > 0 && stepList(text.replace('#', plural(members.length, 'key')), members);
@@ -56,6 +56,7 @@ function describe({ steps, isFinal }, rights) {
     warn(group('skip', '# will not be restored:')),
     isFinal && notice('warning', 'The history has no room for the values that this replaces, so it cannot be undone.'),
     isPossible && h('p', { class: 'hint' }, 'A key that has been written since is never overwritten.',
+      isPaged && ' The undo takes several requests, of which the curl line is the first.',
       !covers(rights.read, new Uint8Array()) && ' Deleted keys that you may not read are neither listed nor restored.'),
   ];
 }

@@ -43,6 +43,7 @@ import { covers } from './session.js';
  * @property {number} asOf the revision of the preview
  * @property {Step[]} steps
  * @property {Uint8Array[]} scopes the prefixes in which it writes
+ * @property {boolean} isPaged it takes several requests
  * @property {boolean} isFinal the history has no room for the values that it replaces
  */
 
@@ -115,8 +116,10 @@ export async function preview(revision, rights, onProgress, signal) {
   /** @type {Step[]} */
   const steps = [];
   let [asOf, replacedBytes, roomBytes] = [0, 0, 0];
+  let isPaged = false;
   for await (const page of pagesOf(revision, rootsOf(read), { signal })) {
     onProgress(steps.push(...page.steps));
+    isPaged ||= page.after !== undefined;
     [asOf, replacedBytes, roomBytes] = [page.as_of, replacedBytes + page.replaced_bytes, page.room_bytes];
   }
   // The node cannot know that the request for another prefix brings an owner back.
@@ -128,7 +131,8 @@ export async function preview(revision, rights, onProgress, signal) {
   const allowed = steps.map((step) => withinRights(step, rights));
   const scopes = rootsOf([...read, ...write].filter((prefix) => covers(read, prefix) && covers(write, prefix)))
     .filter((prefix) => allowed.some((step) => !isSkip(step) && covers([prefix], step.key)));
-  return { revision, asOf, steps: allowed, scopes, isFinal: replacedBytes > roomBytes };
+  isPaged ||= scopes.length > 1;
+  return { revision, asOf, steps: allowed, scopes, isPaged, isFinal: replacedBytes > roomBytes };
 }
 
 /**
