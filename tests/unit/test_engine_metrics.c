@@ -92,6 +92,14 @@ static void answers_are_told_by_operation_and_code(void **state)
     assert_non_null(traffic);
     traffic->answers[OP_PUT][CS_CREATED] = 7;
     traffic->answers[0][CS_MALFORMED] = 2;
+    traffic->answers[OP_GET][CS_NOT_FOUND] = 1;
+    traffic->answers[OP_TXN][CS_PRECONDITION] = 1;
+    traffic->answers[OP_LEASE_RENEW][CS_NO_QUORUM] = 3;
+    traffic->answers[OP_INCR][CS_UNKNOWN] = 4;
+    traffic->answers[OP_STATUS][CS_OK] = traffic->answers[OP_READY][CS_NO_QUORUM] = 100;
+    traffic_count_failure(OP_PUT, CS_OVERLOADED);
+    traffic_count_failure(OP_PUT, CS_UNKNOWN);
+    traffic_count_failure(OP_READY, CS_STARTING);
     timings_add(&traffic->timings[OP_GET], 300);
     nodes->node[0].service->settings.traffic = traffic;
     assert_line(nodes, 0,
@@ -99,6 +107,11 @@ static void answers_are_told_by_operation_and_code(void **state)
                 "\nconsens_requests_total{operation=\"put\",code=\"created\"} 7\n",
                 true);
     assert_line(nodes, 0, "total{operation=\"delete\"", false);
+    assert_line(nodes, 0,
+                "\nconsens_request_outcomes_total{outcome=\"served\"} 9"
+                "\nconsens_request_outcomes_total{outcome=\"refused\"} 6"
+                "\nconsens_request_outcomes_total{outcome=\"unknown\"} 5\n",
+                true);
     assert_line(nodes, 0,
                 "\nconsens_request_duration_seconds_bucket{operation=\"get\","
                 "le=\"0.0005\"} 1\n",

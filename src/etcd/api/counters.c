@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "etcd/api/call.h"
+#include "protocol/wire/traffic.h"
 
 struct counters *counters_new(const struct etcd_method *rows, size_t row_count)
 {
@@ -35,6 +36,7 @@ void counters_add(const struct etcd_call *call, enum count_kind kind)
 
 void etcd_count_end(struct etcd *etcd,
                     const struct etcd_method *method,
+                    const struct etcd_call *call,
                     enum etcd_code code,
                     uint64_t took_us)
 {
@@ -42,6 +44,11 @@ void etcd_count_end(struct etcd *etcd,
     (void)atomic_fetch_add(&counters->handled[code], 1);
     (void)atomic_fetch_add(&counters->durations[timings_index_of(took_us)], 1);
     (void)atomic_fetch_add(&counters->sum_us, took_us);
+    // The engine counts the requests that have reached it.
+    if (code != ETCD_OK && code != ETCD_CANCELED && !method->takes_stream &&
+        (call == nullptr || !call->has_begun)) {
+        traffic_count_failure(TRAFFIC_UNREAD, CS_MALFORMED);
+    }
 }
 
 void etcd_count_received(struct etcd *etcd, uint64_t bytes)

@@ -98,10 +98,16 @@ extern const struct etcd_method etcd_local_backup_page;
 
 /* ---- metrics; any thread ---- */
 
-/* Each call of a method with a path is counted once at its start, and once at its end. */
+struct etcd_call;
+
+/*
+ * Each call of a method with a path is counted once at its start, and once at its end. `call` is
+ * NULL if it was never opened.
+ */
 void etcd_count_start(struct etcd *etcd, const struct etcd_method *method);
 void etcd_count_end(struct etcd *etcd,
                     const struct etcd_method *method,
+                    const struct etcd_call *call,
                     enum etcd_code code,
                     uint64_t took_us);
 void etcd_count_received(struct etcd *etcd, uint64_t bytes);

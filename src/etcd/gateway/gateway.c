@@ -16,6 +16,7 @@
 #include "net/http/host.h"
 #include "protocol/wire/cluster.h"
 #include "protocol/wire/password.h"
+#include "protocol/wire/traffic.h"
 
 #include <stdlib.h>
 
@@ -553,6 +554,11 @@ static enum http_step serve(struct exchange *exchange)
 
 static void put_refusal(struct exchange *exchange, const struct refusal *refusal)
 {
+    const struct etcd_method *method = exchange->target.method;
+    if (method != nullptr && method->json_path != nullptr &&
+        exchange->json_call.began_us == 0) {
+        traffic_count_failure(TRAFFIC_UNREAD, refusal->status);
+    }
     exchange->fields.bytes = 0;
     if (refusal->allow != NULL) {
         text_append(&exchange->fields, "Allow: ");

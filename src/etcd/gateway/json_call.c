@@ -39,7 +39,7 @@ static void count_end(struct json_call *adapter, enum etcd_code code)
 {
     if (adapter->etcd != NULL) {
         count_start(adapter); // if it was refused before its body
-        etcd_count_end(adapter->etcd, adapter->method, code,
+        etcd_count_end(adapter->etcd, adapter->method, adapter->call, code,
                        clock_now_us() - adapter->began_us);
         adapter->etcd = NULL;
     }

@@ -139,7 +139,7 @@ static void count_end(struct stream *stream)
 {
     if (stream->began_us != 0) {
         etcd_count_end(stream->session->thread_state->etcd, stream->fields.method,
-                       stream->has_ended ? stream->code : ETCD_CANCELED,
+                       stream->call, stream->has_ended ? stream->code : ETCD_CANCELED,
                        clock_now_us() - stream->began_us);
         stream->began_us = 0;
     }

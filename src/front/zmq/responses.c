@@ -146,11 +146,11 @@ static struct cs_buffer *sort_batch(struct router *router, const struct call *ca
 static void count_responses(struct traffic *traffic, const struct call *call)
 {
     uint64_t took_us = clock_now_us() - call->began_us;
-    uint32_t run_count = 0; // of adjacent parts with the same operation
+    uint32_t run_count = 0; // of adjacent served parts with the same operation
     for (uint32_t i = 0; i < call->part_count; i++) {
         const struct part *part = &call->parts[i];
         traffic->answers[part->operation][part->status]++;
-        run_count++;
+        run_count += response_is_result(part->status);
         if (!call->is_long_poll &&
             (i + 1 == call->part_count || part[1].operation != part->operation)) {
             timings_add_many(&traffic->timings[part->operation], took_us, run_count);
@@ -526,7 +526,7 @@ void responses_refuse_message(struct router *router,
 {
     struct response response = response_of(refusal);
     if (router->settings.traffic != NULL) {
-        router->settings.traffic->answers[0][refusal->status]++;
+        router->settings.traffic->answers[TRAFFIC_UNREAD][refusal->status]++;
     }
     router->scratch.bytes = 0;
     pack(router, &(struct part){.id = id}, &response, &router->scratch);

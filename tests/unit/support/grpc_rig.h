@@ -86,10 +86,11 @@ void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
 
 void etcd_count_end(struct etcd *etcd,
                     const struct etcd_method *method,
+                    const struct etcd_call *call,
                     enum etcd_code code,
                     uint64_t took_us)
 {
-    (void)etcd, (void)method, (void)code, (void)took_us;
+    (void)etcd, (void)method, (void)call, (void)code, (void)took_us;
 }
 
 void etcd_count_received(struct etcd *etcd, uint64_t bytes)
