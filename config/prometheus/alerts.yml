@@ -258,6 +258,7 @@ groups:
           description: >-
             Every write waits for the syncs of a quorum. Give the node its own disk, or a faster one.
 
+      # Only served requests are timed. ConsensManyRefusals covers those that time out.
       - alert: ConsensSlowRequests
         expr: histogram_quantile(0.99, rate(consens_request_duration_seconds_bucket[5m])) > 1
         for: 10m
@@ -268,15 +269,18 @@ groups:
           description: >-
             Look for a heavy caller with `consens top`. Check the sync times, the processor load, and round_trip_ms in /-/members.
 
-      # Neither the mistakes of clients count, nor the readiness probes.
+      # Neither the mistakes of clients count, nor probes and monitoring, which succeed even in an outage.
       - alert: ConsensManyRefusals
         expr: >-
           sum without (operation, code) (
-            rate(consens_requests_total{operation!="ready",
-              code=~"overloaded|no_quorum|no_leader|timed_out|outcome_unknown|disk_full|memory_full"}[5m])
+            rate(consens_requests_total{
+              operation!~"ready|status|members|metrics|activity|callers|whoami|endpoints|cluster|permit",
+              code=~"overloaded|no_quorum|no_leader|starting|stopping|old_release|timed_out|outcome_unknown|disk_full|memory_full"}[5m])
             or rate(consens_http_refusals_total{code=~"overloaded|timed_out|outcome_unknown"}[5m])
           ) / sum without (operation, code) (
-            rate(consens_requests_total{operation!="ready"}[5m]) or rate(consens_http_refusals_total[5m])
+            rate(consens_requests_total{
+              operation!~"ready|status|members|metrics|activity|callers|whoami|endpoints|cluster|permit"}[5m])
+            or rate(consens_http_refusals_total[5m])
           ) > 0.05
         for: 10m
         labels: {severity: critical}

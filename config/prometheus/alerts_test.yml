@@ -349,6 +349,24 @@ tests:
           - {labels: '{alertname="ConsensManyRefusals", job="consens-a", instance="n1"}', value: 1}
           - {labels: '{alertname="ConsensManyRefusals", job="consens-a", instance="n2"}', value: 1}
 
+  - name: the polls of an open web page hide no failures
+    interval: 1m
+    input_series:
+      - series: 'consens_requests_total{job="consens-a", instance="n1", operation="put", code="no_quorum"}'
+        values: 0+2x15
+      - series: 'consens_requests_total{job="consens-a", instance="n1", operation="status", code="ok"}'
+        values: 0+60x15
+      - series: 'consens_requests_total{job="consens-a", instance="n1", operation="activity", code="ok"}'
+        values: 0+60x15
+      - series: 'consens_requests_total{job="consens-a", instance="n2", operation="get", code="starting"}'
+        values: 0+2x15
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConsensManyRefusals", job="consens-a", instance="n1"}', value: 1}
+          - {labels: '{alertname="ConsensManyRefusals", job="consens-a", instance="n2"}', value: 1}
+
   - name: denials of all reasons add up
     interval: 1m
     input_series:
