@@ -1,101 +1,105 @@
-// Turns successive readings of /-/metrics into the points of the plots.
-
-/** @typedef {{time: number, values: Map<string, number>}} Reading by series, such as name{label="x"}; time in ms */
+// Turns one node's successive samples from /-/activity into the points of the plots.
 
 /**
- * @typedef {'reads' | 'writes' | 'transactions' | 'latency50' | 'latency99' | 'sync50' | 'sync99' | 'resident'
- *   | 'data' | 'log' | 'snapshot' | 'free'} Figure rates per second, durations in ms, sizes in bytes
+ * @typedef {object} Sample The counts begin anew with each `boot`.
+ * @property {number} boot
+ * @property {number} clock_ms
+ * @property {number} reads
+ * @property {number} writes
+ * @property {number} transactions
+ * @property {number} refused
+ * @property {number} unknown
+ * @property {number[]} latencies counts up to each of `bounds_us`, and one for the rest
+ * @property {number[]} syncs likewise
+ * @property {number[]} bounds_us
+ * @property {number | null} resident_bytes
+ * @property {number} data_bytes
+ * @property {number | null} disk_used_bytes
+ * @property {number | null} disk_free_bytes
+ * @property {number | null} log_bytes
+ * @property {number} snapshot_bytes
+ * @property {string[]} warnings
  */
 
-/** @typedef {{time: number, follows: boolean} & Record<Figure, number | null>} Point `follows`: no gap before it */
+const COUNTERS = /** @type {const} */ (['reads', 'writes', 'transactions', 'refused', 'unknown']);
 
-// Readings that are further apart have a gap between them: the node was away, or the page was hidden.
+/**
+ * @typedef {typeof COUNTERS[number] | 'latency50' | 'latency99' | 'sync50' | 'sync99' | 'resident' | 'data' | 'used'
+ *   | 'log' | 'snapshot' | 'free'} Figure rates per second, durations in ms, sizes in bytes
+ */
+
+/** @typedef {{time: number, follows: boolean} & {[_ in Figure]?: number | null}} Point `follows`: no gap before it */
+
+export const HISTORY_MS = 15 * 60_000;
+// Samples that are further apart have a gap between them: the node was away, or the page was hidden.
 const GAP_MS = 4000;
-
-// Requests for the status, the members and the metrics are left out: this page sends them.
-const READS = /^consens_requests_total\{operation="(get|head|list|lease|leases)"/;
-const WRITES = /^consens_requests_total\{operation="(put|delete|incr|touch|add|clear|lease_(grant|renew|revoke))"/;
-const TRANSACTIONS = /^consens_requests_total\{operation="txn"/;
-
-/**
- * @param {string} text in the Prometheus text format
- * @param {number} time
- * @returns {Reading}
- */
-export function parseMetrics(text, time) {
-  const samples = [...text.matchAll(/^([^#\n].*) (\S+)$/gm)];
-  return { time, values: new Map(samples.map(([, series, value]) => [series, Number(value)])) };
-}
-
-/**
- * @param {Reading} before
- * @param {Reading} now
- * @returns {Map<string, number> | null} the growth of each counter, or null across a gap or a restart
- */
-function findGrowth(before, now) {
-  const start = 'process_start_time_seconds';
-  if (now.time - before.time > GAP_MS || before.values.get(start) !== now.values.get(start)) return null;
-  const counters = [...now.values].filter(([series]) => /^consens_\w+_(total|bucket)\{/.test(series));
-  const growth = new Map(counters.map(([series, value]) => [series, value - (before.values.get(series) ?? 0)]));
-  return [...growth.values()].some((value) => value < 0) ? null : growth;
-}
 
 /**
  * Interpolates within a bucket, as Prometheus does.
- * @param {Map<string, number>} growth
- * @param {string} histogram
+ * @param {number[]} counts
+ * @param {number[]} boundsUs
  * @param {number} fraction
  * @returns {number | null} in ms, or null if nothing was measured
  */
-function quantile(growth, histogram, fraction) {
-  /** @type {Map<number, number>} */
-  const buckets = new Map();
-  for (const [series, count] of growth) {
-    const bound = series.startsWith(`${histogram}_bucket{`) && /le="(.*?)"/.exec(series)?.[1];
-    if (!bound) continue;
-    const ms = bound === '+Inf' ? Infinity : Number(bound) * 1000;
-    buckets.set(ms, (buckets.get(ms) ?? 0) + count);
-  }
-  const rank = (buckets.get(Infinity) ?? 0) * fraction;
+function quantile(counts, boundsUs, fraction) {
+  let rank = counts.reduce((sum, count) => sum + count, 0) * fraction;
   if (rank === 0) return null;
-  let [low, below] = [0, 0];
-  for (const [high, count] of buckets) {
-    if (high === Infinity) break;
-    if (count >= rank) return low + ((high - low) * (rank - below)) / (count - below);
-    [low, below] = [high, count];
+  let low = 0;
+  for (const [i, high] of boundsUs.entries()) {
+    if (counts[i] >= rank) return (low + ((high - low) * rank) / counts[i]) / 1000;
+    rank -= counts[i];
+    low = high;
   }
-  return low;
+  return low / 1000;
 }
 
 /**
- * @param {Reading | null} before null if the previous attempt failed
- * @param {Reading} now
- * @returns {Point}
+ * @param {Sample} before
+ * @param {Sample} now
+ * @returns {{[_ in Figure]?: number | null} | null} null across a gap or a restart
  */
-export function toPoint(before, now) {
-  const growth = before && findGrowth(before, now);
-  const gauge = (/** @type {string} */ name) => now.values.get(name) ?? null;
-  const duration = (/** @type {string} */ name, /** @type {number} */ fraction) =>
-    growth && quantile(growth, `consens_${name}_duration_seconds`, fraction);
-  const rate = (/** @type {RegExp} */ pattern) => {
-    if (!before || !growth) return null;
-    const count = [...growth].reduce((sum, [series, value]) => sum + (pattern.test(series) ? value : 0), 0);
-    return (count * 1000) / (now.time - before.time);
-  };
+function findRates(before, now) {
+  const spanMs = now.clock_ms - before.clock_ms;
+  const isContinued = now.boot === before.boot && COUNTERS.every((name) => now[name] >= before[name]);
+  if (!isContinued || spanMs <= 0 || spanMs > GAP_MS) return null;
+  const duration = (/** @type {'latencies' | 'syncs'} */ name, /** @type {number} */ fraction) =>
+    quantile(now[name].map((count, i) => count - before[name][i]), now.bounds_us, fraction);
   return {
-    time: now.time,
-    follows: growth !== null,
-    reads: rate(READS),
-    writes: rate(WRITES),
-    transactions: rate(TRANSACTIONS),
-    latency50: duration('request', 0.5),
-    latency99: duration('request', 0.99),
-    sync50: duration('log_sync', 0.5),
-    sync99: duration('log_sync', 0.99),
-    resident: gauge('process_resident_memory_bytes'),
-    data: gauge('consens_state_bytes'),
-    log: gauge('consens_log_bytes'),
-    snapshot: gauge('consens_snapshot_bytes'),
-    free: gauge('consens_disk_free_bytes'),
+    ...Object.fromEntries(COUNTERS.map((name) => [name, ((now[name] - before[name]) * 1000) / spanMs])),
+    latency50: duration('latencies', 0.5),
+    latency99: duration('latencies', 0.99),
+    sync50: duration('syncs', 0.5),
+    sync99: duration('syncs', 0.99),
   };
+}
+
+/** The recent past of one node. Rates follow that node's clock, so the way that a sample took does not matter. */
+export class Trace {
+  /** @type {Point[]} The last one is current: it is empty while the node sends nothing. */
+  points = [];
+  /** @type {Sample | null} */
+  sample = null;
+
+  /**
+   * @param {Sample | null} sample null if there is no recent one
+   * @param {number} time when it was taken
+   */
+  add(sample, time) {
+    const before = this.sample;
+    // A poll may get the same sample again, or through another node an earlier one.
+    const lateMs = before && sample?.boot === before.boot ? before.clock_ms - sample.clock_ms : -1;
+    if (lateMs >= 0 && lateMs < GAP_MS) return;
+    const rates = before && sample && findRates(before, sample);
+    const sizes = sample && {
+      resident: sample.resident_bytes,
+      data: sample.data_bytes,
+      used: sample.disk_used_bytes,
+      log: sample.log_bytes,
+      snapshot: sample.snapshot_bytes,
+      free: sample.disk_free_bytes,
+    };
+    this.sample = sample;
+    this.points = this.points.filter((point) => point.time > time - HISTORY_MS);
+    this.points.push({ time, follows: rates !== null, ...rates, ...sizes });
+  }
 }

@@ -1,7 +1,7 @@
 // The latest facts about the node and its cluster. main.js polls them in every view, so the plots have no gaps.
 
-import { json, send } from './api.js';
-import { parseMetrics, toPoint } from './metrics.js';
+import { ApiError, json, send } from './api.js';
+import { Trace } from './metrics.js';
 
 /**
  * @typedef {object} Status The fields of /-/status that the page shows. A starting node has only the first five.
@@ -36,7 +36,8 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {string | null} url
  */
 
-export const HISTORY_MS = 15 * 60_000;
+/** @typedef {{name: string, age_ms?: number, sample?: import('./metrics.js').Sample}} Activity */
+
 // A node answers these requests from memory, even under overload.
 export const PROBE = { timeoutMs: 3000 };
 
@@ -46,30 +47,31 @@ class Monitor extends EventTarget {
   status = null;
   /** @type {Member[]} */
   members = [];
-  /** @type {import('./metrics.js').Point[]} */
-  points = [];
+  /** @type {Map<string, Trace>} by the member's name */
+  traces = new Map();
   /** The time of `status`. */
   updated = new Date();
   /** Whether the last poll failed. */
   isStale = false;
-  /** @type {import('./metrics.js').Reading | null} */
-  #reading = null;
 
   /** @param {AbortSignal} signal */
   async poll(signal) {
     const get = (/** @type {string} */ path) => send({ path }, { ...PROBE, signal });
-    const before = this.#reading;
-    this.#reading = null;
+    /** @type {Activity[]} */
+    let activity = [];
     try {
       const status = /** @type {Status} */ (json(await get('/-/status')));
       const isStarting = status.quorum === undefined;
       if (!isStarting) {
         const members = json(await get('/-/members'));
-        const metrics = new TextDecoder().decode((await get('/-/metrics')).body);
-        const now = performance.now();
+        activity = await get('/-/activity').then(
+          (reply) => /** @type {{members: Activity[]}} */ (json(reply)).members,
+          (error) => {
+            // During an upgrade, a proxy may pick a node that lacks this page.
+            if (error instanceof ApiError && error.status === 404) return [];
+            throw error;
+          });
         this.members = /** @type {{members: Member[]}} */ (members).members;
-        this.#reading = parseMetrics(metrics, now);
-        this.points = [...this.points.filter(({ time }) => time > now - HISTORY_MS), toPoint(before, this.#reading)];
       }
       this.status = status;
       this.updated = new Date();
@@ -78,17 +80,27 @@ class Monitor extends EventTarget {
       this.isStale = !signal.aborted;
       throw error;
     } finally {
+      this.#record(activity);
       this.dispatchEvent(new Event('change'));
     }
+  }
+
+  /** @param {Activity[]} activity a member that it lacks gets a gap */
+  #record(activity) {
+    this.traces = new Map(this.members.map(({ name }) => {
+      const trace = this.traces.get(name) ?? new Trace();
+      const { sample = null, age_ms: ageMs = 0 } = activity.find((each) => each.name === name) ?? {};
+      trace.add(sample, performance.now() - ageMs);
+      return [name, trace];
+    }));
   }
 
   /** Forgets what the previous token was allowed to see. */
   clear() {
     this.status = null;
     this.members = [];
-    this.points = [];
+    this.traces.clear();
     this.isStale = false;
-    this.#reading = null;
   }
 }
 

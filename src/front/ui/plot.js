@@ -13,7 +13,8 @@ import { h, patch, svg } from './dom.js';
  * @property {(value: number) => string} format
  * @property {number} least the lowest top of the axis, so that noise does not fill the plot
  * @property {boolean} [isBinary] whether the axis ends at a power of two
- * @property {string} [idle] shown while there is no value
+ * @property {boolean} [isAlarming] whether the series have the colors of errors and warnings
+ * @property {string} [idle] shown while the node reports, but has measured nothing
  */
 
 // The SVG is stretched to its box, so both coordinates run from 0 to SIZE.
@@ -41,7 +42,7 @@ function axisTop(highest, { least, isBinary }) {
 function findRuns(points, figure) {
   /** @type {{time: number, value: number}[][]} */
   const runs = [[]];
-  for (const { time, follows, [figure]: value } of points) {
+  for (const { time, follows, [figure]: value = null } of points) {
     if (!follows || value === null) runs.push([]);
     if (value !== null) runs[runs.length - 1].push({ time, value });
   }
@@ -50,7 +51,7 @@ function findRuns(points, figure) {
 
 /** @param {PlotSpec} spec */
 export function createPlot(spec) {
-  const element = h('figure', { class: 'card plot', 'aria-label': spec.title });
+  const element = h('figure', { class: `card plot ${spec.isAlarming ? 'alarming' : ''}`, 'aria-label': spec.title });
   /** @type {{points: Point[], end: number, spanMs: number}} */
   let shown = { points: [], end: 0, spanMs: 1 };
   /** @type {number | null} from 0 at the left edge to 1 */
@@ -64,7 +65,9 @@ export function createPlot(spec) {
     const y = (/** @type {number} */ value) => (SIZE * (1 - value / top)).toFixed(1);
     const target = end - (1 - (pointer ?? 1)) * spanMs;
     const distance = (/** @type {Point} */ point) => Math.abs(point.time - target);
-    const picked = points.filter((point) => distance(point) < REACH_MS).sort((a, b) => distance(a) - distance(b)).at(0);
+    const picked = pointer === null
+      ? points.at(-1)
+      : points.filter((point) => distance(point) < REACH_MS).sort((a, b) => distance(a) - distance(b)).at(0);
 
     const lines = runs.map((series, index) => {
       const traces = series.map((run) => run.map(({ time, value }) => `${x(time)} ${y(value)}`).join('L'));
@@ -90,7 +93,7 @@ export function createPlot(spec) {
           ...lines.reverse(),
           pointer !== null && picked && svg('path', { class: 'cursor', d: `M${x(picked.time)} 0V${SIZE}` })),
         h('div', { class: 'x-axis' }, h('span', {}, `${minutes} min ago`), h('span', {}, 'now')),
-        runs.flat().length === 0 && h('span', { class: 'idle' }, spec.idle ?? 'No data')));
+        runs.flat().length === 0 && h('span', { class: 'idle' }, (points.at(-1)?.follows && spec.idle) || 'No data')));
   }
 
   element.addEventListener('pointermove', ({ clientX }) => {
