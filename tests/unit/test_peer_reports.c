@@ -9,6 +9,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -472,6 +473,53 @@ static void a_secure_peer_shows_nothing_to_a_caller_without_a_credential(void **
     assert_null(strstr(page(0, OP_METRICS), "durability"));
 }
 
+static bool has_sample(uint32_t seat, const char *name)
+{
+    char text[64];
+    (void)snprintf(text, sizeof text, "{\"name\":\"%s\",\"age_ms\":", name);
+    return strstr(page(seat, OP_ACTIVITY), text) != nullptr;
+}
+
+static void a_poll_of_one_node_brings_all_samples_to_all(void **state)
+{
+    (void)state;
+    start(3);
+    service_of(1)->settings.durability = WAL_SYNC + 1;
+    expect(0, OP_ACTIVITY, "]}},{\"name\":\"n2\"},{\"name\":\"n3\"}]}");
+    nodes_run(rig.nodes, 100);
+    assert_true(has_sample(2, "n1") && has_sample(2, "n2") && has_sample(0, "n3"));
+    expect(2, OP_ACTIVITY, "\"warnings\":[\"");
+
+    // Without further polls, the samples expire.
+    nodes_run(rig.nodes, ACTIVITY_STALE_MS);
+    assert_false(has_sample(0, "n2"));
+}
+
+static void many_polls_send_few_samples(void **state)
+{
+    (void)state;
+    start(3);
+    rig.sent_count = 0;
+    for (uint32_t i = 0; i < 100; i++) {
+        assert_true(has_sample(i % 3, (const char *[]){"n1", "n2", "n3"}[i % 3]));
+        nodes_run(rig.nodes, 10);
+    }
+    assert_in_range(rig.sent_count, 3, 1000 / ACTIVITY_EVERY_MS + 2); // with a report
+}
+
+static void a_malformed_or_private_sample_is_not_shown(void **state)
+{
+    (void)state;
+    start(3);
+    const struct peer_note note = {1, ACTIVITY_NOTE_FURTHER, true, view_of_text("{}]")};
+    activity_receive(&service_of(0)->activity, &note);
+    assert_false(has_sample(0, "n2"));
+    service_of(1)->settings.security = SERVICE_SECURE;
+    nodes_run(rig.nodes, 300);
+    assert_false(has_sample(0, "n2"));
+    assert_true(has_sample(0, "n3"));
+}
+
 static void every_node_names_the_clock_that_is_off(void **state)
 {
     (void)state;
@@ -587,6 +635,9 @@ int main(void)
         cmocka_unit_test_teardown(a_stale_report_is_unknown_and_does_not_count, end),
         cmocka_unit_test_teardown(
             a_secure_peer_shows_nothing_to_a_caller_without_a_credential, end),
+        cmocka_unit_test_teardown(a_poll_of_one_node_brings_all_samples_to_all, end),
+        cmocka_unit_test_teardown(many_polls_send_few_samples, end),
+        cmocka_unit_test_teardown(a_malformed_or_private_sample_is_not_shown, end),
         cmocka_unit_test_teardown(every_node_names_the_clock_that_is_off, end),
         cmocka_unit_test_teardown(a_late_report_is_no_wrong_clock, end),
         cmocka_unit_test_teardown(an_unchanged_state_is_sent_once_in_a_period, end),

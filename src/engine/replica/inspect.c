@@ -148,6 +148,9 @@ struct replica_storage replica_storage_of(const struct replica *replica)
         .damage = replica->saving.damage[0] != '\0' ? replica->saving.damage : NULL,
         .vanished = replica->vanished[0] != '\0' ? replica->vanished : NULL,
         .capacity_bytes = replica->space.capacity_bytes,
+        .used_bytes = snapshot_usage_sum(&replica->space.usage),
+        .free_bytes = replica->space.free_bytes,
+        .log_file_bytes = replica->space.usage.log_bytes,
         .needed_bytes = needed_bytes > least_bytes ? needed_bytes : least_bytes,
         .confined_bytes =
             budget->is_confined && !budget->is_short ? budget->state_bytes_max : 0,

@@ -209,6 +209,10 @@ struct replica_storage {
     const char *damage; // why a restart could not load the snapshot; NULL: none is known
     const char *vanished;    // a log file that has vanished; NULL: none
     uint64_t capacity_bytes; // of the volume, for this node; 0: unknown
+    // These three are measured with it, about once a second.
+    uint64_t used_bytes; // by all files of the node, with the space that it has reserved
+    uint64_t free_bytes; // on the volume
+    uint64_t log_file_bytes; // of the segments in use
     uint64_t needed_bytes;   // the capacity for two snapshots and the log (S10)
     // The state's limit on a volume that other files have filled (W9); 0 on any other.
     uint64_t confined_bytes;

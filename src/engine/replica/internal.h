@@ -368,6 +368,7 @@ struct space {
     bool is_asking;
     bool has_fitted;             // the next snapshot did, at some time since the start
     struct snapshot_usage usage; // as last measured
+    uint64_t free_bytes;         // likewise
     uint64_t measured_bytes;     // the most usage and free space until ...
     uint64_t confirm_at_ms;      // ... this time
     uint64_t capacity_bytes;     // the larger of the last two of those; 0: unknown

@@ -136,6 +136,7 @@ note_usage(struct space *space, const struct snapshot_notice *notice, uint64_t n
     space->measured_bytes = larger(space->measured_bytes, bytes);
     space->capacity_bytes = larger(space->capacity_bytes, bytes);
     space->usage = notice->usage;
+    space->free_bytes = notice->bytes;
     space->usage.other_bytes =
         minus(notice->usage.other_bytes, space->capacity_bytes - bytes);
 }

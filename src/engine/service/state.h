@@ -18,6 +18,7 @@
 #include "engine/service/keys/revision_pins.h"
 #include "engine/service/keys/write_path.h"
 #include "engine/service/password_callers.h"
+#include "engine/service/reports/activity.h"
 #include "engine/service/reports/peer_reports.h"
 #include "engine/service/revocation.h"
 #include "engine/service/watch/admission.h"
@@ -42,6 +43,7 @@ struct service {
     struct brakes brakes;
     struct top_and_brake queries;
     struct peer_reports peer_reports;
+    struct activity activity;
     struct watches watches;
     struct watch_admission admission;
     struct postponed postponed;
@@ -59,6 +61,8 @@ struct service {
 
 /* Collects the warnings for peer_reports_send(), and checks the clock against the peers'. */
 void dispatch_report_to_peers(struct service *service);
+/* Collects the warnings for activity_share(), if a sample is due. */
+void dispatch_share_activity(struct service *service, uint64_t note_id);
 /* End of a turn: serves or refuses the postponed requests that need not wait any longer. */
 void dispatch_serve_postponed(struct service *service, uint64_t now_ms);
 /* True if it would serve or refuse one now. */

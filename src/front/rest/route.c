@@ -44,6 +44,7 @@ static const struct {
     {"/-/metrics", ROUTE_METRICS, OP_METRICS},
     {"/-/limits", ROUTE_LIMITS, OP_STATUS},
     {"/-/members", ROUTE_REPORT, OP_MEMBERS},
+    {"/-/activity", ROUTE_REPORT, OP_ACTIVITY},
     {"/-/leader", ROUTE_LEADER, OP_LEADER},
     {"/-/snapshot", ROUTE_SNAPSHOT, OP_SNAPSHOT},
     {"/-/txn", ROUTE_TXN, OP_TXN},

@@ -41,6 +41,26 @@ void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count)
     timings->sum_us += took_us * count;
 }
 
+void timings_write_bounds(const char *name, struct json *json)
+{
+    json_open_array(json, name);
+    for (uint32_t i = 0; i < TIMINGS_BOUNDS; i++) {
+        json_put_u64(json, nullptr, BOUNDS[i].us);
+    }
+    json_close_array(json);
+}
+
+void timings_write_counts(const struct timings *timings,
+                          const char *name,
+                          struct json *json)
+{
+    json_open_array(json, name);
+    for (uint32_t i = 0; i <= TIMINGS_BOUNDS; i++) {
+        json_put_u64(json, nullptr, timings->counts[i]);
+    }
+    json_close_array(json);
+}
+
 static void append_label(struct cs_buffer *out, const struct metric_label *label)
 {
     text_append(out, label->name);

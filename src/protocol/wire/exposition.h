@@ -9,7 +9,7 @@
 #ifndef CONSENS_PROTOCOL_WIRE_EXPOSITION_H
 #define CONSENS_PROTOCOL_WIRE_EXPOSITION_H
 
-#include "base/bytes.h"
+#include "base/json.h"
 
 enum { TIMINGS_BOUNDS = 17 }; // from 100 us to 10 s
 
@@ -23,6 +23,11 @@ uint32_t timings_index_of(uint64_t took_us);
 void timings_add(struct timings *timings, uint64_t took_us);
 /* Adds `count` equal durations. */
 void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count);
+/* These write an array each. The last count is of the durations above all bounds. */
+void timings_write_bounds(const char *name, struct json *json);
+void timings_write_counts(const struct timings *timings,
+                          const char *name,
+                          struct json *json);
 
 struct metric {
     struct cs_buffer *out;

@@ -221,6 +221,14 @@ json_t *in_json_load(struct cs_view text)
     return load(text, &REPORT, 0, &error, reason);
 }
 
+bool in_json_is_object(struct cs_view text)
+{
+    json_t *value = in_json_load(text);
+    bool is_object = json_is_object(value);
+    json_decref(value);
+    return is_object;
+}
+
 struct cs_view in_json_view(const json_t *value)
 {
     return json_is_string(value)

@@ -35,6 +35,8 @@ struct json_t;
 
 /* NULL: the text is malformed, or has too many levels or parts. Release it with json_decref(). */
 struct json_t *in_json_load(struct cs_view text);
+/* True if in_json_load() would return an object. */
+bool in_json_is_object(struct cs_view text);
 /* The bytes of a string. Any other value, and NULL, has none. */
 struct cs_view in_json_view(const struct json_t *value);
 /* False: the value is neither a string, nor null, nor absent. */

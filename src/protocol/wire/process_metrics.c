@@ -8,23 +8,32 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-static void write_memory(struct cs_buffer *out)
+struct process_memory process_memory_now(void)
 {
     unsigned long long virtual_pages = 0;
     unsigned long long resident_pages = 0;
     uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
     FILE *file = fopen("/proc/self/statm", "re");
-    if (file == NULL) {
-        return;
+    if (file != NULL) {
+        // NOLINTNEXTLINE(cert-err34-c): the kernel's numbers fit
+        if (fscanf(file, "%llu %llu", &virtual_pages, &resident_pages) != 2) {
+            virtual_pages = resident_pages = 0;
+        }
+        (void)fclose(file);
     }
-    // NOLINTNEXTLINE(cert-err34-c): the kernel's numbers fit
-    if (fscanf(file, "%llu %llu", &virtual_pages, &resident_pages) == 2) {
+    return (struct process_memory){virtual_pages * page_bytes,
+                                   resident_pages * page_bytes};
+}
+
+static void write_memory(struct cs_buffer *out)
+{
+    const struct process_memory memory = process_memory_now();
+    if (memory.resident_bytes != 0) {
         metric_write_gauge(out, "process_virtual_memory_bytes",
-                           "Virtual memory size in bytes.", virtual_pages * page_bytes);
+                           "Virtual memory size in bytes.", memory.virtual_bytes);
         metric_write_gauge(out, "process_resident_memory_bytes",
-                           "Resident memory size in bytes.", resident_pages * page_bytes);
+                           "Resident memory size in bytes.", memory.resident_bytes);
     }
-    (void)fclose(file);
 }
 
 static const struct dirent *next_item(DIR *directory)

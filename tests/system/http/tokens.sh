@@ -78,6 +78,7 @@ routes=(
     'monitor 200 HEAD /-/status'
     'monitor 200 GET /-/members'
     'monitor 200 GET /-/metrics'
+    'monitor 200 GET /-/activity'
     'admin 200 POST /-/leader?to=n1'
     'admin 200 POST /-/members/n1/promote'
     'admin 404 POST /-/members/none/demote'
