@@ -78,7 +78,7 @@ test('callers: a brake warns the viewer before the first poll of the cluster has
     const { nodes: [node] } = await rig.cluster({ nodes: 1 });
     await node.must('PUT', '/k');
     const page = await rig.page();
-    await page.route('**/-/metrics', () => {});
+    await page.route('**/-/activity', () => {});
     await page.goto(`${node.url}/-/ui/#/callers`);
     await buttonOf(page, 'Brake 127.0.0.1').click();
     assert.match(await page.getByRole('dialog').innerText(), /This brake applies to your own requests/);

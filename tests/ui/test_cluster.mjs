@@ -17,7 +17,7 @@ const button = (scope, name) => scope.getByRole('button', { name, exact: true })
 const card = (page, node) => page.getByRole('listitem', { name: node.name });
 const plot = (page, name) => page.getByRole('figure', { name });
 const focusedText = (page) => page.evaluate(() => document.activeElement.textContent);
-const nextPoll = (page) => page.waitForResponse(/metrics$/);
+const nextPoll = (page) => page.waitForResponse(/activity$/);
 
 /** Runs a curl line of the page in a shell, in the cluster's directory. */
 async function shell(cluster, line, variables = {}) {
@@ -336,24 +336,4 @@ test('a curl line stores exactly its bytes, and a key is shown without ambiguity
     }
     assert.deepEqual(results.slice(2).map(({ shown }) => shown),
         ['it\'s "$HOME" `id` \\ !\\x{0a}', '\\x{1b}[2J\\x{0d}\\x{00}', 'é\\u{202e}', '\\x{ff}Aé\\x{c3}']);
-});
-
-test('rates and quantiles come from the growth of counters, and never span a restart or a gap', async (rig) => {
-    const { nodes: [node] } = await rig.sharedCluster({ nodes: 3 });
-    const page = await rig.open(node);
-    const text = (start, count) => `# HELP a comment 1
-process_start_time_seconds ${start}
-consens_requests_total{operation="put",code="created"} ${count}
-consens_requests_total{operation="status",code="ok"} ${count}
-consens_log_sync_duration_seconds_bucket{le="0.001"} 0
-consens_log_sync_duration_seconds_bucket{le="0.005"} ${count * 0.8}
-consens_log_sync_duration_seconds_bucket{le="+Inf"} ${count}`;
-    const points = await page.evaluate(async ([first, ...later]) => {
-        const { parseMetrics, toPoint } = await import('/-/ui/metrics.js');
-        return later.map((next) => toPoint(parseMetrics(...first), parseMetrics(...next)))
-            .map(({ follows, reads, writes, sync50, sync99 }) => [follows, reads, writes, sync50, sync99]);
-    }, [[text(1, 100), 0], [text(1, 300), 2000], [text(1, 100), 1000],
-        [text(2, 300), 1000], [text(1, 50), 1000], [text(1, 300), 60_000]]);
-    const gap = [false, null, null, null, null];
-    assert.deepEqual(points, [[true, 0, 100, 3.5, 5], [true, 0, 0, null, null], gap, gap, gap]);
 });

@@ -71,6 +71,22 @@ void dispatch_report_to_peers(struct service *service)
         overview.out_of_sync, replica_settings_of(service->replica)->core.member_index);
 }
 
+/* Any caller of any member may get the sample, so its warnings name no user. */
+void dispatch_share_activity(struct service *service, uint64_t note_id)
+{
+    if (!activity_is_due(&service->activity)) {
+        return;
+    }
+    struct security_stats stats = {.hides_users = true};
+    struct cs_buffer warnings = {};
+    struct overview overview;
+    describe(service, &stats);
+    (void)warnings_collect(service->replica, &service->settings, &stats, &warnings);
+    overview_take(&service->peer_reports, view_of_buffer(&warnings), false, &overview);
+    activity_share(&service->activity, &overview, view_of_buffer(&warnings), note_id);
+    buffer_fini(&warnings);
+}
+
 /*
  * Names the likeliest cause in the log line of a warning, so that an operator knows whom to brake:
  * the caller with the most watches if memory or files run out, the busiest if a table fills.
@@ -143,6 +159,9 @@ static void serve_local(struct service *service,
         buffer_append(&text, name.data, name.bytes);
     } else if (request->command.op.number == OP_METRICS && request->is_etcd) {
         etcd_metrics_write(&facts, &text);
+    } else if (request->command.op.number == OP_ACTIVITY) {
+        dispatch_share_activity(service, ACTIVITY_NOTE_FIRST);
+        activity_write(&service->activity, &overview, &text);
     } else {
         status = status_write(&facts, request->command.op.number, &text);
     }

@@ -171,12 +171,17 @@ static void change_judged(void *context, const struct paxos_change *change)
     member_changes_take_verdict(&((struct service *)context)->changes, change);
 }
 
-/* Peers' health reports and the queries of `top` share one message; the id tells them apart. */
+/* Peers' reports, samples and queries of `top` share one message; the id tells them apart. */
 static void note_received(void *context, const struct peer_note *note)
 {
     struct service *service = context;
     if (note->is_answer && note->id == PEER_REPORTS_NOTE_ID) {
         peer_reports_receive(&service->peer_reports, note);
+    } else if (note->is_answer && note->id >= ACTIVITY_NOTE_FURTHER) {
+        activity_receive(&service->activity, note);
+        if (note->id == ACTIVITY_NOTE_FIRST) {
+            dispatch_share_activity(service, ACTIVITY_NOTE_FURTHER);
+        }
     } else {
         top_and_brake_receive(&service->queries, note);
     }
@@ -314,6 +319,8 @@ struct service *service_new(struct replica *replica,
     service->peer_reports.replica = replica;
     service->peer_reports.settings = &service->settings;
     service->peer_reports.wall_us = callbacks->wall_us;
+    service->activity =
+        (struct activity){.replica = replica, .settings = &service->settings};
     connect_parts(service);
     const struct replica_observer observer = {
         .context = service,
@@ -355,6 +362,7 @@ void service_destroy(struct service **service_slot)
     lock_undo_fini(&service->undo);
     revision_pins_fini(&service->pins);
     audit_fini(&service->audit);
+    activity_fini(&service->activity);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
     subscriptions_fini(&service->responder.index.names);

@@ -8,6 +8,7 @@
 #include "front/rest/json_request.h"
 #include "front/rest/rest_session.h"
 #include "protocol/wire/top_json.h"
+#include "protocol/wire/traffic.h"
 
 #include <stdlib.h>
 
@@ -178,6 +179,10 @@ static void put_error(struct exchange *exchange)
     if (!exchange->has_response) {
         struct rest *rest = exchange->shared;
         (void)atomic_fetch_add(&rest->refusals[exchange->refusal.status], 1);
+        const struct route *route = &exchange->route;
+        traffic_count_failure(route->kind == ROUTE_CALL ? TRAFFIC_UNREAD
+                                                        : route->operation,
+                              exchange->refusal.status);
     }
     exchange->labels.allow = exchange->refusal.allow;
     exchange->reply = reply_of_error(&exchange->refusal, &format, &exchange->body);

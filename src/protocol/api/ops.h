@@ -260,6 +260,8 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(CALLERS, callers, 38, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_NOTHING,         \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+    X(ACTIVITY, activity, 50, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,     \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(BRAKE, brake, 39, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,               \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
     X(WAITERS, waiters, 54, LEVEL_BASE, OP_IS_LOCAL, NEEDS_READ, TAKES_KEY,              \

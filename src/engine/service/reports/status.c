@@ -120,6 +120,8 @@ static void write_disk(const struct status_facts *facts, struct json *json)
     json_put_u64_or_null(json, "snapshot_age_ms", storage.snapshot_ms != 0,
                          replica_now_ms(replica) - storage.snapshot_ms);
     json_put_bool(json, "saving", storage.is_saving);
+    json_put_u64_or_null(json, "used_bytes", storage.capacity_bytes != 0,
+                         storage.used_bytes);
     json_close_object(json);
 }
 
@@ -346,6 +348,11 @@ static void write_snapshots(const struct replica *replica, struct cs_buffer *out
         metric_write_gauge(out, "consens_snapshot_bytes", "Size of the latest snapshot.",
                            storage.snapshot_bytes);
     }
+    if (storage.capacity_bytes != 0) {
+        metric_write_gauge(out, "consens_disk_used_bytes",
+                           "Disk space of this node's files, with the reserved space.",
+                           storage.used_bytes);
+    }
     metric_write_gauge(out, "consens_saving", "1 while a snapshot is being written.",
                        storage.is_saving);
     metric_add(&count, NULL, replica_stats_of(replica)->snapshots);
@@ -430,13 +437,28 @@ static void write_requests(const struct traffic *traffic, struct cs_buffer *out)
     }
 }
 
+/* Its series exist from the start, so rate() also sees the first failures. */
+static void write_outcomes(const struct traffic *traffic, struct cs_buffer *out)
+{
+    static const struct metric_label served[] = {{"outcome", "served"}, {}};
+    static const struct metric_label refused[] = {{"outcome", "refused"}, {}};
+    static const struct metric_label unknown[] = {{"outcome", "unknown"}, {}};
+    const struct traffic_sum sum = traffic_sum_of(traffic);
+    struct metric outcomes =
+        metric_of(out, "counter", "consens_request_outcomes_total",
+                  "Requests for keys and leases on all interfaces, by outcome.");
+    metric_add(&outcomes, served, sum.reads + sum.writes + sum.transactions);
+    metric_add(&outcomes, refused, sum.refused);
+    metric_add(&outcomes, unknown, sum.unknown);
+}
+
 static void write_durations(const struct traffic *traffic, struct cs_buffer *out)
 {
     static const uint32_t TIMED[] = {OP_GET, OP_PUT,  OP_DELETE,
                                      OP_TXN, OP_LIST, OP_CLEAR};
     struct metric requests =
         metric_of(out, "histogram", "consens_request_duration_seconds",
-                  "Time from a request's arrival at the store to its response.");
+                  "Time from a served request's arrival at the store to its response.");
     for (size_t i = 0; i < sizeof TIMED / sizeof *TIMED; i++) {
         const struct metric_label labels[] = {{"operation", op_row_of(TIMED[i])->word},
                                               {0}};
@@ -476,6 +498,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     }
     if (traffic != NULL) {
         write_requests(traffic, out);
+        write_outcomes(traffic, out);
         write_durations(traffic, out);
     }
     return CS_OK;
