@@ -94,7 +94,9 @@ static const struct http_reply *respond(void *worker)
 {
     static uint8_t large[LARGE_BYTES];
     struct exchange *exchange = worker;
+    bool is_file = view_is_text(exchange->request->query, "file");
     exchange->reply = (struct http_reply){.status = 200,
+                                          .is_cacheable = is_file,
                                           .content_fields = "",
                                           .body = is_path(exchange, "/large")
                                                       ? view_of(large, sizeof large)
@@ -260,6 +262,73 @@ static void a_stranger_that_does_not_read_is_not_awaited(void **state)
     (void)close(client);
 }
 
+// rig_receive() refuses a reply that may be cached. This one is sent in one piece.
+static void expect_file_reply(int client, bool is_kept)
+{
+    char text[1024] = "";
+    struct pollfd polled = {.fd = client, .events = POLLIN};
+    assert_int_equal(poll(&polled, 1, RIG_PATIENCE_MS), 1);
+    assert_true(read(client, text, sizeof text - 1) > 0);
+    assert_non_null(strstr(text, "127.0.0.1 stranger whole"));
+    assert_int_equal(strstr(text, "Connection: close") == NULL, is_kept);
+}
+
+static void expect_file(int client, bool is_kept)
+{
+    rig_send_text(client, "GET /?file" HOST "\r\n");
+    expect_file_reply(client, is_kept);
+}
+
+static void a_stranger_keeps_its_connection_only_for_built_in_files(void **state)
+{
+    (void)state;
+    int client = rig_connect(&rig);
+    expect_file(client, true);
+    expect_file(client, true);
+    expect(client, "GET /" HOST "\r\n", "127.0.0.1 stranger whole");
+    assert_true(rig_is_closed(client, RIG_PATIENCE_MS));
+    (void)close(client);
+}
+
+static void a_visitor_may_not_pipeline(void **state)
+{
+    (void)state;
+    int client = rig_connect(&rig);
+    rig_send_text(client, "GET /?file" HOST "\r\nGET /?file" HOST "\r\n");
+    expect_file_reply(client, false);
+    (void)close(client);
+}
+
+static void visitors_are_limited_and_a_login_frees_a_place(void **state)
+{
+    (void)state;
+    int clients[CONNECTION_VISITORS_MAX + 2];
+    for (size_t i = 0; i <= CONNECTION_VISITORS_MAX; i++) {
+        clients[i] = rig_connect(&rig);
+        expect_file(clients[i], i < CONNECTION_VISITORS_MAX);
+    }
+    expect(clients[0], "GET /member" HOST "\r\n", "127.0.0.1 stranger whole");
+    clients[CONNECTION_VISITORS_MAX + 1] = rig_connect(&rig);
+    expect_file(clients[CONNECTION_VISITORS_MAX + 1], true);
+    for (size_t i = 0; i < sizeof clients / sizeof *clients; i++) {
+        (void)close(clients[i]);
+    }
+}
+
+static void a_visitor_that_does_not_read_is_closed(void **state)
+{
+    (void)state;
+    int client = rig_connect(&rig);
+    rig_send_text(client, "GET /large?file" HOST "\r\n");
+    await_finished();
+    static char ignored[64 * 1024];
+    struct pollfd polled = {.fd = client, .events = POLLIN};
+    do {
+        assert_int_equal(poll(&polled, 1, RIG_PATIENCE_MS), 1);
+    } while (read(client, ignored, sizeof ignored) > 0);
+    (void)close(client);
+}
+
 static void a_small_request_waits_for_one_heavy_job_not_for_all(void **state)
 {
     (void)state;
@@ -288,6 +357,10 @@ int main(void)
         TEST(the_body_of_a_stranger_is_not_awaited),
         TEST(the_body_of_a_refused_stranger_is_not_awaited),
         TEST(a_stranger_that_does_not_read_is_not_awaited),
+        TEST(a_stranger_keeps_its_connection_only_for_built_in_files),
+        TEST(a_visitor_may_not_pipeline),
+        TEST(a_visitor_that_does_not_read_is_closed),
+        TEST(visitors_are_limited_and_a_login_frees_a_place),
         cmocka_unit_test_setup_teardown(
             a_small_request_waits_for_one_heavy_job_not_for_all, start_one_worker, stop),
     };

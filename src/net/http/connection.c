@@ -9,6 +9,7 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -18,6 +19,8 @@ enum {
     SMALL_REPLY_BYTES = 4096, // fits the smallest send buffer
     BODY_PIECE_BYTES = 64 * 1024,
 };
+
+static atomic_uint visitor_count;
 
 struct connection *connection_new(int descriptor,
                                   struct port_role role,
@@ -38,6 +41,7 @@ void connection_destroy(struct connection *connection)
 {
     // First, because the next connection with this descriptor would join its counter.
     limit_return(&connection->share);
+    connection_end_visit(connection);
     tls_destroy(connection->tls);
     if (connection_is_sending(connection)) {
         socket_discard_on_close(connection->descriptor);
@@ -47,6 +51,24 @@ void connection_destroy(struct connection *connection)
     }
     buffer_fini(&connection->input);
     free(connection);
+}
+
+bool connection_begin_visit(struct connection *connection)
+{
+    unsigned count = atomic_load(&visitor_count);
+    while (!connection->is_visitor && count < CONNECTION_VISITORS_MAX) {
+        connection->is_visitor =
+            atomic_compare_exchange_weak(&visitor_count, &count, count + 1);
+    }
+    return connection->is_visitor;
+}
+
+void connection_end_visit(struct connection *connection)
+{
+    if (connection->is_visitor) {
+        connection->is_visitor = false;
+        (void)atomic_fetch_sub(&visitor_count, 1);
+    }
 }
 
 /* ---- the head ---------------------------------------------------------------------- */
@@ -232,17 +254,33 @@ bool connection_is_sending(const struct connection *connection)
            ioctl(connection->descriptor, SIOCOUTQ, &queued) == 0 && queued > 1;
 }
 
-bool connection_send_at_once(struct connection *connection, struct cs_view bytes)
+// Returns the rest, which the socket has not taken.
+static struct cs_view fill_socket(struct connection *connection, struct cs_view bytes)
 {
-    reserve_output(connection, bytes.bytes);
     while (bytes.bytes > 0) {
         ssize_t sent = connection_send(connection->descriptor, connection->tls, bytes);
         if (sent <= 0) {
-            return false;
+            break;
         }
         bytes = view_of(bytes.data + sent, bytes.bytes - (size_t)sent);
     }
-    return true;
+    return bytes;
+}
+
+bool connection_send_at_once(struct connection *connection, struct cs_view bytes)
+{
+    reserve_output(connection, bytes.bytes);
+    return fill_socket(connection, bytes).bytes == 0;
+}
+
+bool connection_send_to_visitor(struct connection *connection, struct cs_view bytes)
+{
+    struct cs_view rest = fill_socket(connection, bytes);
+    if (rest.bytes > 0) {
+        reserve_output(connection, bytes.bytes);
+        (void)fill_socket(connection, rest);
+    }
+    return rest.bytes == 0;
 }
 
 /* ---- clients that disconnect ------------------------------------------------------- */

@@ -20,6 +20,7 @@ enum {
     CONNECTION_HEAD_BYTES_MAX = HTTP_HEAD_BYTES_MAX + HTTP_FIELDS_BYTES_MAX,
     CONNECTION_READ_PAUSE_MS = 5000, // the longest silence within a body
     CONNECTION_WRITE_PAUSE_MS = 6000,
+    CONNECTION_VISITORS_MAX = 64, // a browser opens six connections
 };
 
 TAILQ_HEAD(connection_list, connection);
@@ -40,6 +41,7 @@ struct connection {                // starts zeroed, except `descriptor`
     size_t reserved_bytes;  // see connection_send_at_once(); or 0
     bool may_skip_line;     // the input follows a request
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
+    bool is_visitor;        // see connection_begin_visit()
     char address[INET6_ADDRSTRLEN];
     struct share share;
     uint64_t memo; // see struct http_client
@@ -103,10 +105,20 @@ ssize_t connection_receive_body(struct connection *connection, size_t bytes);
  * connection_destroy() then discards what the client has not taken, which the kernel would keep.
  */
 bool connection_send_at_once(struct connection *connection, struct cs_view bytes);
+/* The same, but it first tries the buffer as it is. False: this must be the last reply. */
+bool connection_send_to_visitor(struct connection *connection, struct cs_view bytes);
 /* Ends the output. Any further input is then discarded, without TLS. */
 void connection_begin_closing(struct connection *connection);
 /* Whether the client has yet to acknowledge a part of the reserved output. */
 bool connection_is_sending(const struct connection *connection);
+
+/*
+ * A visitor is a stranger that keeps its connection, to fetch the next built-in file. Visitors are
+ * not among the listener's strangers, so they have a limit of their own. False: it is reached.
+ */
+bool connection_begin_visit(struct connection *connection);
+/* Frees its place, if it has one. connection_destroy() does that, too. */
+void connection_end_visit(struct connection *connection);
 
 /* Drops the current request from `input`. A pipelined one may then be complete already. */
 void connection_end_request(struct connection *connection);

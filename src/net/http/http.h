@@ -79,7 +79,7 @@ struct http_request { // valid until finish()
     // certificate, data is NULL.
     struct cs_view client_name;
     bool has_whole_body; // or none; so nobody must wait for it
-    bool is_stranger;    // the connection has had no reply yet
+    bool is_stranger;    // the connection's last reply, if any, was to a stranger
     bool is_overdue;     // it has waited for its pool in vain, so its plan needs the user
     bool is_head;        // the server omits the reply's body
     // A long poll that writes has got no place. The front tries it once, and replies with this
@@ -118,10 +118,11 @@ struct http_reply {
     struct http_stream *stream; // the server takes ownership, and replies through it
     bool must_close;
     bool is_read; // the request had no effect, so HTTP/2 may drop it for lack of memory
-    bool is_cacheable; // a cache may keep it, but must revalidate it before each use
+    // A built-in file. A cache may keep it, but must revalidate it before each use.
+    bool is_cacheable;
     // The caller is not authenticated on a node that demands it. The server hands the reply to the
-    // kernel without waiting, and closes the connection. A body above HTTP_STRANGER_BODY_BYTES_MAX
-    // may be cut off.
+    // kernel without waiting, and closes the connection, except after a built-in file. A body above
+    // HTTP_STRANGER_BODY_BYTES_MAX may be cut off.
     bool is_stranger;
 };
 

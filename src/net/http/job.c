@@ -107,6 +107,14 @@ static enum job_outcome send_reply(struct job *job)
     return job->is_keep_alive ? JOB_KEEPS : JOB_CLOSES;
 }
 
+// A browser needs dozens of files for the web page, and would pay a TLS handshake for each. It never
+// pipelines its requests.
+static bool may_keep_stranger(const struct job *job)
+{
+    return job->reply->is_cacheable && connection_unread(job->connection).bytes == 0 &&
+           connection_begin_visit(job->connection);
+}
+
 static enum job_outcome begin_reply(struct job *job)
 {
     struct http_reply copy = *job->reply;
@@ -119,15 +127,19 @@ static enum job_outcome begin_reply(struct job *job)
     job->is_replying = true;
     job->is_keep_alive = job->body.framing.is_keep_alive && job->body.is_whole &&
                          !job->refusal.must_close && !reply->must_close &&
-                         !reply->is_stranger &&
                          !connection_limit_must_close(&job->connection->share) &&
-                         !atomic_load(&job->host->http->is_stopping);
+                         !atomic_load(&job->host->http->is_stopping) &&
+                         (!reply->is_stranger || may_keep_stranger(job));
     const struct render_options options = {.now_s = clock_wall_s(),
                                            .is_head = !has_body || is_apart,
                                            .is_keep_alive = job->is_keep_alive};
     render_reply(out, reply, &options);
     size_t probe_bytes = job->probed_ms != 0 ? 1 : 0;
     job->unsent = view_of(out->data + probe_bytes, out->bytes - probe_bytes);
+    if (reply->is_stranger && job->is_keep_alive) {
+        return connection_send_to_visitor(job->connection, job->unsent) ? JOB_KEEPS
+                                                                        : JOB_CLOSES;
+    }
     if (reply->is_stranger) {
         (void)connection_send_at_once(job->connection, job->unsent);
         return JOB_CLOSES;
@@ -236,6 +248,9 @@ static enum job_outcome respond(struct job *job)
     // A front that demands no credential does not know that the port has refused its client.
     bool is_stranger = reply->is_stranger || connection_lacks_tls(job->connection);
     job->connection->is_stranger = is_stranger;
+    if (!is_stranger) {
+        connection_end_visit(job->connection);
+    }
     if (reply->stream != NULL) {
         return begin_stream(job);
     }
