@@ -72,4 +72,21 @@ async function launchFirefox() {
     return browser;
 }
 
+/** Playwright has no postData() in Firefox, so the page repeats the start of each transaction in a header. */
+export async function revealTransactions(page) {
+    page.on('request', (request) => {
+        const copy = request.headers()['x-body'];
+        if (copy) request.postData = () => decodeURIComponent(copy);
+    });
+    await page.addInitScript(() => {
+        const send = window.fetch.bind(window);
+        window.fetch = (url, options) => {
+            if (!`${url}`.includes('/txn') || typeof options?.body !== 'string') return send(url, options);
+            const headers = new Headers(options.headers);
+            headers.set('X-Body', encodeURIComponent(options.body.slice(0, 500).toWellFormed()));
+            return send(url, { ...options, headers });
+        };
+    });
+}
+
 export const LAUNCHERS = { chromium: launchChromium, firefox: launchFirefox };

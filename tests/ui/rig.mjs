@@ -1,7 +1,7 @@
 // The rig of the browser tests: real nodes, and pages that fail their test when they misbehave.
 // README.md has an example.
 import path from 'node:path';
-import { LAUNCHERS } from './browsers.mjs';
+import { LAUNCHERS, revealTransactions } from './browsers.mjs';
 import { Cluster, DEADLINE_MS } from './cluster.mjs';
 import { root } from './modules.mjs';
 
@@ -118,6 +118,7 @@ export class Rig {
         context.setDefaultTimeout(DEADLINE_MS);
         const page = await context.newPage();
         this.#pages.push(page);
+        if (this.browserName === 'firefox') await revealTransactions(page);
         await observe(page, (problem) => {
             if (!restyledPages.has(page) || !problem.includes('style-src-elem')) this.#problems.push(problem);
         });
