@@ -73,6 +73,9 @@ static void a_reader_counts_the_waiters_of_all_nodes(void **state)
     secure_expect(secure_request("web", OP_DELETE, "web/lock"), CS_DELETED, "");
     nodes_run(secure.nodes, 100);
     secure_expect(query, CS_OK, "{\"count\":1,\"unreached\":0}");
+    char longest[LIMIT_KEY_BYTES + 1] = {0};
+    memset(longest, 'k', LIMIT_KEY_BYTES);
+    secure_expect(secure_request("root", OP_WAITERS, longest), CS_OK, "\"unreached\":2,");
     secure_cut_follower(true);
     secure_expect(query, CS_OK, "\"unreached\":1}");
 }

@@ -10,6 +10,7 @@
 #include "engine/service/members/member_set.h"
 #include "engine/service/reports/usage_report.h"
 #include "engine/service/reports/waiter_report.h"
+#include "protocol/wire/peer_message.h"
 
 // It precedes the key in a query of waiters. A node of 0.10.0 finds no brake in that, and is silent.
 static const char WAITERS_TAG[] = "waiters ";
@@ -135,7 +136,10 @@ void top_and_brake_add(struct top_and_brake *queries,
     text_append(&question, is_waiters ? WAITERS_TAG : "");
     buffer_append(&question, subject.data, subject.bytes);
     write_report(queries, view_of_buffer(&question), &query->reports);
-    MEMBER_SET_FOREACH(member, replica_view(replica)->heard_mask & ~query->reached)
+    // A very long key does not fit into a note, so its waiters are only counted here.
+    const uint32_t asked =
+        question.bytes <= WIRE_RESULT_BYTES_MAX ? replica_view(replica)->heard_mask : 0;
+    MEMBER_SET_FOREACH(member, asked & ~query->reached)
     {
         const struct peer_note note = {.member_index = member,
                                        .id = query->id,

@@ -37,7 +37,7 @@ void waiter_report_write(const struct queues *queues,
 }
 
 /* Takes the next field with this tag from `rest`. */
-static bool take_field(struct cs_view *rest, char tag, struct cs_view *out)
+static bool take_field(struct cs_view *rest, uint8_t tag, struct cs_view *out)
 {
     struct cs_view field;
     while (text_take_part(rest, '\0', &field)) {
