@@ -1,7 +1,8 @@
 // Finds the latest deletions in the node's history. A watch runs only forward, so the search replays one window of
 // revisions after the other, from the newest backward.
 
-import { display, fromJson, fromText } from './bytes.js';
+import { fromJson, fromText } from './bytes.js';
+import { isClaim } from './keys_lock_roles.js';
 import { replay, withinHistory } from './keys_replay.js';
 import { deletionsRequest, readKeyAt, userOf } from './keys_requests.js';
 
@@ -26,16 +27,11 @@ const SPAN_MAX = 256_000;
 const WINDOW_CHANGES = 10_000;
 const KEYS_SHOWN = 3;
 const SHORT_TTL_MS = 60_000;
-// A client of an etcd lock has the key NAME/LEASE, and `consens lock` owns a marker.
-const LEASE_NAME = /\/[0-9a-f]{1,16}$/;
-const MARKER_NAME = /\/\.consens-lock($|\/)/;
 
 /** @param {Listed} change */
-function isShortLived({ key, reason, previous }) {
-  const isNamed = (/** @type {RegExp} */ pattern) => pattern.test(display(fromJson(key ?? '')));
-  if (previous?.lease) return isNamed(LEASE_NAME);
+function isShortLived({ reason, previous = {} }) {
   // A lasting owner may have short-lived keys.
-  return reason === 'owner' ? isNamed(MARKER_NAME) : (previous?.ttl_ms ?? Infinity) <= SHORT_TTL_MS;
+  return isClaim(previous) || (reason !== 'owner' && (previous.ttl_ms ?? Infinity) <= SHORT_TTL_MS);
 }
 
 /**
