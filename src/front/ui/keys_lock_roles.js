@@ -98,6 +98,16 @@ function isMarker(key) {
   return MARKER_NAME.test(display(key));
 }
 
+/**
+ * Whether a key exists only while somebody holds a lock or waits for it.
+ * @param {Listed} item from a watch, which shows leases
+ */
+export function isClaim({ key = '', owner, lease }) {
+  const name = display(fromJson(key));
+  if (lease) return RANDOM_LEASE_NAME.test(name);
+  return owner !== undefined && (MARKER_NAME.test(name) || SEAT_MARKER_NAME.test(name));
+}
+
 /** @param {Uint8Array} key */
 function isContender(key) {
   return isMarker(key) || LEASE_NAME.test(display(key));
