@@ -3,6 +3,7 @@
 export const MAIN_PATHS = {
     'test_admin.mjs': ['a token is created'],
     'test_cluster.mjs': ['the death and the return of nodes', 'a secure cluster asks for a token'],
+    'test_gestures.mjs': ['a double click on any button'],
     'test_keys.mjs': ['the keyboard walks the tree'],
     'test_keys_find.mjs': ['a part matches anywhere'],
     'test_keys_history.mjs': ['it lists values and deletions'],
