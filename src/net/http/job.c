@@ -107,8 +107,8 @@ static enum job_outcome send_reply(struct job *job)
     return job->is_keep_alive ? JOB_KEEPS : JOB_CLOSES;
 }
 
-// A browser needs dozens of files for the web page, and would pay a TLS handshake for each. It never
-// pipelines its requests.
+// A browser needs dozens of files for the web page, and would pay a TLS handshake for each.
+// It never pipelines its requests.
 static bool may_keep_stranger(const struct job *job)
 {
     return job->reply->is_cacheable && connection_unread(job->connection).bytes == 0 &&
