@@ -110,6 +110,7 @@ def check_keys(path):
     check(200, "GET", path, f"?revision={revision}")
     check(409, "POST", path, "?incr=1")
     check(200, "GET", path, "?watch=&since=0", events=3)
+    check(200, "GET", path, "?waiters=")
     check(200, "DELETE", path, "?prev=")
 
 
