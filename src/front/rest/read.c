@@ -41,8 +41,11 @@ bool read_serve_waiters(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     struct response response;
-    if (!read_call(exchange, &request, &response)) {
+    if (!serve_call(exchange, &request, &response)) {
         return false;
+    }
+    if (response.result.status != CS_OK) {
+        return serve_refuse(exchange, &response);
     }
     serve_put_body(exchange, CONTENT_JSON, response.result.value);
     return true;
