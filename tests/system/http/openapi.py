@@ -164,7 +164,8 @@ def check_json_form():
 
 
 def check_pages():
-    for page in "live ready status members metrics version limits callers whoami snapshot openapi.json ui/".split():
+    for page in ("live ready status members metrics activity version limits callers whoami snapshot "
+                 "openapi.json ui/").split():
         check(200, "GET", "/-/" + page)
     check(200, "POST", "/-/brake", "", {"caller": "nobody", "rate": 1, "seconds": 1})
     check(200, "POST", "/-/call", "", b"\x92\x01\xa5ready")
