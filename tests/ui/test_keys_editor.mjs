@@ -1,6 +1,8 @@
 // The editor: JSON, and edits that outlast everything but a save or the user's word.
 import assert from 'node:assert/strict';
-import { area, button, confirm, dialog, hexPathOf, pane, secondClick, sharedNode, stored, text } from './keys_support.mjs';
+import {
+    area, button, confirm, dialog, hexPathOf, pane, secondClick, sharedNode, stored, text,
+} from './keys_support.mjs';
 import { screenshot, test, until } from './rig.mjs';
 
 const hasValue = (page, expected) => until(async () => assert.equal(await area(page).inputValue(), expected));
@@ -295,6 +297,7 @@ test('editor: a field that shows an error sends nothing, also after a reload', a
     await refused(/Nothing was sent. A TTL is longer than 0.*Leave it empty/);
     assert.equal(await stored(node, 'refused/k'), null);
     await dialog(page).getByLabel('TTL').fill('');
+    await page.getByText('Nothing was sent').waitFor({ state: 'detached' });
     await confirm(page, 'Create');
     assert.equal(await text(node, 'refused/k'), 'x');
 });

@@ -50,6 +50,7 @@ import { createReport } from './outcomes.js';
 
 const ID_BYTES = 8;
 const UNKNOWN = 'The outcome is unknown: the change may have been applied.';
+const UNSENT = 'Nothing was sent.';
 const UNCHANGED = 'Nothing was changed.';
 
 // crypto.randomUUID() does not exist over plain HTTP.
@@ -146,6 +147,7 @@ export class ActionDialog {
     if (!this.isIdle()) return;
     this.#isTouched = true;
     fill(this.#question);
+    if (this.#message.querySelector('strong')?.textContent === UNSENT) fill(this.#message);
     this.#attempt.consents.clear();
     this.refresh();
   }
@@ -248,7 +250,7 @@ export class ActionDialog {
     try {
       request ??= await this.#prepare();
     } catch (error) {
-      this.say('error', 'Nothing was sent.', explain(error));
+      this.say('error', UNSENT, explain(error));
     }
     if (request && this.dialog.open) await this.#run(request);
     this.#setBusy(false);
