@@ -74,8 +74,7 @@ static const char *find_bad_prefix(const struct operation *operation)
     const char *reason = NULL;
     (void)user_unpack_request(operation, &user, &ignored);
     for (uint32_t i = 0; i < user.grant_count && reason == NULL; i++) {
-        reason = prefix_find_refusal((struct key_range){.key = user.grants[i].prefix},
-                                     operation->scope);
+        reason = prefix_find_grant_refusal(user.grants[i].prefix, operation->scope);
     }
     return reason;
 }

@@ -24,5 +24,8 @@ struct prefix_options {
 
 /* Returns NULL if the prefix or range is allowed. Otherwise a message that names the remedy. */
 const char *prefix_find_refusal(struct key_range range, struct prefix_options options);
+/* The same for a token's prefix, which also must not have a part that is only "*". */
+const char *prefix_find_grant_refusal(struct cs_view prefix,
+                                      struct prefix_options options);
 
 #endif
