@@ -330,6 +330,39 @@ static void a_lease_cannot_keep_a_key_that_its_token_has_lost(void **state)
     secure_expect(renew, CS_FORBIDDEN, "no longer write");
 }
 
+static void set_quota_if(uint64_t fingerprint, uint64_t bytes, enum cs_status status)
+{
+    struct request request = secure_request("root", OP_TOKEN_SET, "pay");
+    struct cs_buffer value = {0};
+    user_pack_change(&value, &(struct user){.given = USER_QUOTA,
+                                            .quota_bytes = bytes,
+                                            .if_fingerprint = fingerprint});
+    request.command.op.value = view_of_buffer(&value);
+    secure_expect(request, status, status == CS_UPDATED ? "" : "has changed");
+    buffer_fini(&value);
+}
+
+static void a_change_with_an_old_fingerprint_is_refused(void **state)
+{
+    (void)state;
+    static const char *const changes[] = {"{'write':['pay/','pub/'],'monitor':true}",
+                                          "{'write':['pay/','pub/']}",
+                                          "{'write':['pay/','pub/'],'admin':true}",
+                                          "{'delegate':false}",
+                                          "{'ttl_ms':3600000}",
+                                          "{'quota_bytes':1}"};
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        const uint64_t seen = token_commands_fingerprint(stored("pay"));
+        set("root", "pay", changes[i], CS_UPDATED);
+        set_quota_if(seen, 5000, CS_PRECONDITION);
+    }
+    const uint64_t latest = token_commands_fingerprint(stored("pay"));
+    assert_int_equal(stored("pay")->quota_bytes, 1);
+    expect("pay", OP_WHOAMI, "", CS_OK); // a use is no change
+    nodes_run(secure.nodes, 1100);
+    set_quota_if(latest, 5000, CS_UPDATED);
+}
+
 /* ---- the list ---- */
 
 static void the_list_has_the_origin_and_the_last_use_to_within_an_hour(void **state)
@@ -493,6 +526,7 @@ int main(void)
         TERMS_TEST(declaring_a_token_again_does_not_extend_it),
         TERMS_TEST(a_child_gets_no_more_than_its_parent_has),
         TERMS_TEST(a_parent_manages_only_its_children),
+        TERMS_TEST(a_change_with_an_old_fingerprint_is_refused),
         TERMS_TEST(a_certificate_names_no_child),
         TERMS_TEST(children_end_with_their_parent),
         TERMS_TEST(only_a_new_secret_of_the_parent_ends_its_children),

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "net/crypto/keyring.h"
+#include "protocol/wire/in_json.h"
 #include "protocol/wire/user.h"
 
 #include <openssl/crypto.h>
@@ -98,22 +99,13 @@ static void put_outcome(struct exchange *exchange, enum cs_status status)
     exchange->reply.status = status_http(status);
 }
 
-// Leaves the JSON as msgpack in the exchange's body, into which the user points.
-static bool
-read_user(struct exchange *exchange, struct cs_view name, struct user *out_user)
+static bool check_request(struct exchange *exchange, struct cs_view name)
 {
-    struct error error;
-    if (!check_name(exchange, name)) {
-        return false;
-    }
-    if (exchange->request->body.bytes == 0) {
-        return refuse(&exchange->refusal, CS_MALFORMED,
-                      "the body is empty: send the rights as JSON, such as "
-                      "{\"write\":[\"web/\"]}");
-    }
-    return user_read_json(name, exchange->request->body, &exchange->body, out_user,
-                          &error) ||
-           refuse_malformed(exchange, &error);
+    return check_name(exchange, name) &&
+           (exchange->request->body.bytes > 0 ||
+            refuse(&exchange->refusal, CS_MALFORMED,
+                   "the body is empty: send the rights as JSON, such as "
+                   "{\"write\":[\"web/\"]}"));
 }
 
 // Leaves the token in the exchange, and its user in the notes.
@@ -121,8 +113,11 @@ static bool pack_user(struct exchange *exchange, struct cs_view name)
 {
     struct user user;
     struct error error;
-    if (!read_user(exchange, name, &user)) {
+    if (!check_request(exchange, name)) {
         return false;
+    }
+    if (!user_read_json(name, exchange->request->body, &exchange->body, &user, &error)) {
+        return refuse_malformed(exchange, &error);
     }
     exchange->is_declared = user.token_text.bytes > 0;
     if (!exchange->is_declared && user.replaces) {
@@ -166,11 +161,16 @@ static bool pack_change(struct exchange *exchange, struct operation operation)
 {
     struct user change;
     struct error error;
-    if (!read_user(exchange, operation.key, &change)) {
+    char reason[IN_JSON_REASON_BYTES];
+    if (!check_request(exchange, operation.key)) {
         return false;
     }
+    exchange->body.bytes = 0;
+    if (!in_json_read(exchange->request->body, &exchange->body, reason)) {
+        return refuse(&exchange->refusal, CS_MALFORMED, "%s", reason);
+    }
     operation.value = view_of_buffer(&exchange->body);
-    if (!user_unpack_request(&operation, &change, &error)) { // it takes fewer fields
+    if (!user_unpack_request(&operation, &change, &error)) {
         return refuse_malformed(exchange, &error);
     }
     exchange->notes.bytes = 0;

@@ -121,6 +121,7 @@ struct user {    // views are borrowed
     // Only in a request:
     uint32_t given;            // enum user_term
     bool replaces;             // a different user of this name is removed
+    uint64_t if_fingerprint;   // token_set needs a user with this one; 0: any
     struct cs_view token_text; // over HTTP: the caller's own token; empty: none
 };
 

@@ -23,6 +23,7 @@ enum field {
     FIELD_TTL, // this one and the rest need LEVEL_TOKEN_TERMS
     FIELD_DELEGATE,
     FIELD_QUOTA,
+    FIELD_IF_FINGERPRINT,
     FIELD_CREATED,
     FIELD_CREATED_BY,
     FIELD_EXPIRES,
@@ -34,15 +35,17 @@ enum field {
 enum { // sets of fields
     OF_RIGHTS = (1 << FIELD_HTTPS_ONLY) - 1,
     OF_TERMS = OF_RIGHTS | 1 << FIELD_TTL | 1 << FIELD_DELEGATE | 1 << FIELD_QUOTA,
+    OF_CHANGE = OF_TERMS | 1 << FIELD_IF_FINGERPRINT,
     OF_JSON = OF_TERMS | 1 << FIELD_HTTPS_ONLY | 1 << FIELD_TOKEN | 1 << FIELD_REPLACE,
     OF_VALUE = OF_TERMS | 1 << FIELD_HASH | 1 << FIELD_KEY | 1 << FIELD_REPLACE,
     OF_CLUSTER = (1 << FIELDS) - (1 << FIELD_CREATED), // no client may send these
 };
 
 static const char *const WORDS[FIELDS] = {
-    "read",    "write",      "monitor", "admin",     "https_only", "hash",
-    "key",     "token",      "replace", "ttl_ms",    "delegate",   "quota_bytes",
-    "created", "created_by", "expires", "last_used", "narrowed"};
+    "read",     "write",       "monitor",        "admin",   "https_only",
+    "hash",     "key",         "token",          "replace", "ttl_ms",
+    "delegate", "quota_bytes", "if_fingerprint", "created", "created_by",
+    "expires",  "last_used",   "narrowed"};
 
 /* ---- names ---- */
 
@@ -174,6 +177,7 @@ void user_pack_change(struct cs_buffer *out, const struct user *change)
         put_flag(&map, FIELD_HTTPS_ONLY, change->is_https_only, false);
     }
     put_terms(&map, change);
+    put_number(&map, FIELD_IF_FINGERPRINT, change->if_fingerprint, false);
     writer_end_map(&map);
 }
 
@@ -277,6 +281,8 @@ static bool take_field(struct reader *reader,
         return take_number(reader, field, USER_TTL_MS_MAX, &out->ttl_ms, out_error);
     case FIELD_QUOTA:
         return take_number(reader, field, INT64_MAX, &out->quota_bytes, out_error);
+    case FIELD_IF_FINGERPRINT:
+        return take_number(reader, field, INT64_MAX, &out->if_fingerprint, out_error);
     case FIELD_CREATED:
         return take_number(reader, field, USER_TIME_MS_MAX, &out->created_ms, out_error);
     case FIELD_LAST_USED:
@@ -385,7 +391,7 @@ bool user_unpack_change(struct cs_view name,
     uint32_t given = 0;
     *out_change = (struct user){.name = name};
     return user_check_name(name, out_error) &&
-           take_fields(value, OF_TERMS | OF_CLUSTER, &given, out_change, out_error);
+           take_fields(value, OF_CHANGE | OF_CLUSTER, &given, out_change, out_error);
 }
 
 bool user_unpack_uses(struct cs_view value, struct user_uses *out_uses)
@@ -415,12 +421,12 @@ bool user_unpack_request(const struct operation *operation,
     if (!op_takes(operation->number, TAKES_VALUE)) {
         return true;
     }
-    if (!take_fields(operation->value, is_add ? OF_VALUE | OF_JSON : OF_TERMS, &given,
+    if (!take_fields(operation->value, is_add ? OF_VALUE | OF_JSON : OF_CHANGE, &given,
                      out_user, out_error)) {
         return false;
     }
     if (!is_add) {
-        return given != 0 || error_set(out_error, USER_NO_CHANGE);
+        return out_user->given != 0 || error_set(out_error, USER_NO_CHANGE);
     }
     struct token token;
     bool has_only_token =

@@ -10,6 +10,7 @@
  *            replace         boolean; it is never stored
  *            ttl_ms, quota_bytes  integers; 0: none
  *            delegate        boolean
+ *            if_fingerprint  integer, only for token_set; it is never stored
  *          The log also has created and created_by, and a record expires, last_used and narrowed.
  *   JSON   the same without hash and key, and with the boolean https_only and the string token. A
  *          prefix that is not UTF-8 is {"base64": "..."}.

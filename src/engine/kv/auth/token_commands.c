@@ -1,5 +1,6 @@
 #include "engine/kv/auth/token_commands.h"
 
+#include "base/digest.h"
 #include "engine/kv/state.h"
 #include "protocol/wire/user.h"
 
@@ -148,6 +149,20 @@ static void take_terms(struct user *user, const struct user *change)
     }
 }
 
+uint64_t token_commands_fingerprint(const struct user *user)
+{
+    uint64_t grants = 0; // a sum, so that their order does not matter
+    for (uint32_t i = 0; i < user->grant_count; i++) {
+        const struct grant *grant = &user->grants[i];
+        grants += digest_64(grant->prefix.data, grant->prefix.bytes, grant->may_write);
+    }
+    const uint64_t words[] = {
+        user->id,           grants,           user->is_admin,   user->is_monitor,
+        user->may_delegate, user->expires_ms, user->quota_bytes};
+    // JavaScript's numbers have 53 bits.
+    return (digest_words(words, sizeof words / sizeof *words).low >> 11) | 1;
+}
+
 static enum cs_status set_user(struct kv *kv, const struct operation *operation)
 {
     struct user change;
@@ -158,6 +173,10 @@ static enum cs_status set_user(struct kv *kv, const struct operation *operation)
     const struct user *stored = users_find(&kv->users, USERS_BY_NAME, change.name);
     if (stored == NULL) {
         return CS_NOT_FOUND;
+    }
+    if (change.if_fingerprint != 0 &&
+        change.if_fingerprint != token_commands_fingerprint(stored)) {
+        return reason_status(REASON_USER_HAS_CHANGED);
     }
     if (stored->parent != NULL && exceeds(&change, stored->parent)) {
         return reason_status(REASON_EXCEEDS_PARENT);
@@ -231,7 +250,7 @@ enum kv_reason token_commands_cause_of(uint32_t operation, enum cs_status status
         {OP_TOKEN_ADD, REASON_NAME_IN_USE},    {OP_TOKEN_ADD, REASON_SECRET_IN_USE},
         {OP_TOKEN_ADD, REASON_TOO_MANY_USERS}, {OP_TOKEN_ADD, REASON_NO_PARENT},
         {OP_TOKEN_ADD, REASON_EXCEEDS_PARENT}, {OP_TOKEN_SET, REASON_TOO_MANY_USERS},
-        {OP_TOKEN_SET, REASON_EXCEEDS_PARENT},
+        {OP_TOKEN_SET, REASON_EXCEEDS_PARENT}, {OP_TOKEN_SET, REASON_USER_HAS_CHANGED},
     };
     for (size_t i = 0; i < sizeof CAUSES_OF / sizeof *CAUSES_OF; i++) {
         if (CAUSES_OF[i].operation == operation &&

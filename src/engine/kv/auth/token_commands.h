@@ -17,6 +17,11 @@ uint32_t token_commands_level(const struct operation *operation);
 void token_commands_apply(struct kv *kv,
                           const struct operation *operation,
                           struct response *out_response);
+/*
+ * Changes with all that token_set can change, and with the token itself. Never 0. A logged
+ * token_set may depend on it, so it is a part of the log's format.
+ */
+uint64_t token_commands_fingerprint(const struct user *user);
 /* The children that the latest such write has removed with their parent, or as expired. */
 uint64_t token_commands_removed_children(const struct kv *kv);
 /* The cause behind the status of such a write. A session stores only the status. */

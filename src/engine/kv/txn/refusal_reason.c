@@ -102,6 +102,9 @@ static const struct {
     [REASON_LEASE_BEYOND_RIGHTS] =
         {CS_FORBIDDEN, "the lease has a key that this token may no longer write, so it "
                        "will expire: grant a new lease"},
+    [REASON_USER_HAS_CHANGED] =
+        {CS_PRECONDITION, "the token has changed since it had this fingerprint: list the "
+                          "tokens again, and check that the change is still wanted"},
 };
 
 enum cs_status reason_status(enum kv_reason reason)

@@ -49,6 +49,7 @@ enum kv_reason { // append only: stored responses contain these numbers
     REASON_NO_PARENT,
     REASON_EXCEEDS_PARENT,
     REASON_LEASE_BEYOND_RIGHTS,
+    REASON_USER_HAS_CHANGED,
     CAUSES,
 };
 

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "base/timestamp.h"
+#include "engine/kv/auth/token_commands.h"
 #include "engine/kv/store/authors.h"
 #include "protocol/wire/user.h"
 
@@ -14,10 +15,8 @@ static void put_time(struct json *json, const char *name, uint64_t unix_ms)
     }
 }
 
-void token_list_put_one(struct json *json, const struct kv *kv, const struct user *user)
+static void put_details(struct json *json, const struct kv *kv, const struct user *user)
 {
-    json_open_object(json, NULL);
-    user_put_terms(json, user);
     if (user->parent == NULL && kv_level(kv) >= LEVEL_AUTHORS) {
         json_put_u64(json, "used_bytes", kv_team_bytes(kv, user->name));
     }
@@ -33,6 +32,22 @@ void token_list_put_one(struct json *json, const struct kv *kv, const struct use
         json_put_string(json, "created_by", user->created_by);
     }
     put_time(json, "last_used", user->last_used_ms);
+}
+
+void token_list_put_one(struct json *json, const struct kv *kv, const struct user *user)
+{
+    json_open_object(json, NULL);
+    user_put_terms(json, user);
+    put_details(json, kv, user);
+    json_close_object(json);
+}
+
+static void put_fully(struct json *json, const struct kv *kv, const struct user *user)
+{
+    json_open_object(json, NULL);
+    user_put_terms(json, user);
+    json_put_u64(json, "fingerprint", token_commands_fingerprint(user));
+    put_details(json, kv, user);
     json_close_object(json);
 }
 
@@ -63,7 +78,7 @@ static void write_list(const struct kv *kv,
 void token_list_write(const struct kv *kv, uint64_t caller_id, struct cs_buffer *text)
 {
     const struct user *caller = kv_user_by_id(kv, caller_id);
-    write_list(kv, caller, token_list_put_one, text);
+    write_list(kv, caller, put_fully, text);
     if (text->bytes > LIST_BYTES_MAX) {
         text->bytes = 0;
         write_list(kv, caller, put_briefly, text);
