@@ -92,7 +92,7 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
     const recipe = edit(recipes[index][1])
         .replaceAll('kv.example.org', name)
         .replace(/:(3000|4180)\b/g, (_, old) => `:${ports[old]}`)
-        .replace('/etc/consens/ca.pem', path.join(cluster.directory, 'ca.pem'))
+        .replaceAll('/etc/consens/ca.pem', path.join(cluster.directory, 'ca.pem'))
         .replace(/\/etc\/(ssl|consens)/g, directory)
         .replace('HASH', () => PASSWORD_HASH);
     for (const [file, text] of Object.entries({ ...files(recipe, port, name), htpasswd: `alice:${PASSWORD_HASH}\n` })) {

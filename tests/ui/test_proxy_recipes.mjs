@@ -97,8 +97,10 @@ for (const kind of KINDS) {
         assert.equal(await stored(node, key), null);
         await screenshot(page, 'proxy-expired');
 
-        const tab = await page.context().newPage();
-        await tab.goto(await page.getByText('Log in again', { exact: true }).evaluate((link) => link.href));
+        const [tab] = await Promise.all([
+            page.context().waitForEvent('page'), dialog(page).getByRole('link', { name: 'Log in again' }).click(),
+        ]);
+        await tab.getByRole('link', { name: 'Keys' }).waitFor();
         await tab.close();
         await button(dialog(page), 'Send again').click();
         await dialog(page).waitFor({ state: 'detached' });

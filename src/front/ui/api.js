@@ -139,6 +139,14 @@ export function setCredential(next) {
 }
 
 /**
+ * @param {Uint8Array} bytes
+ * @param {Uint8Array} other of the same length
+ */
+export function xor(bytes, other) {
+  return bytes.map((byte, i) => byte ^ (other[i] ?? 0));
+}
+
+/**
  * Splits a value of Authorization into a cookie and the returned header, each of which alone is random.
  * A proxy's login may occupy Authorization, proxies log other headers, and cookies reach every port of the host.
  * @param {string} authorization
@@ -150,7 +158,7 @@ function hide(authorization) {
     bytes: crypto.getRandomValues(new Uint8Array(plain.length)),
   };
   storeMask(MASK_SECONDS);
-  return `${id} ${toBase64(plain.map((byte, i) => byte ^ (bytes[i] ?? 0)))}`;
+  return `${id} ${toBase64(xor(plain, bytes))}`;
 }
 
 /**
@@ -220,7 +228,7 @@ export async function receive(request, onChunk, { signal, timeoutMs = TIMEOUT_MS
   if (!response.ok) {
     const error = new ApiError(response.status, await inTime(readProblem(response)), response.headers);
     const isRejected = error.status === 401 || error.code === 'unauthorized';
-    if (isRejected && used === credential) connection.dispatchEvent(new Event('unauthorized'));
+    if (isRejected && used === credential) connection.dispatchEvent(new ErrorEvent('unauthorized', { error }));
     throw error;
   }
   const reader = response.body?.getReader();

@@ -1,10 +1,52 @@
-// The form that asks for a token, or for the name and the password of one of etcd's users.
+// The form that asks for a token, or for the name and the password of one of etcd's users, and the question
+// before a logout.
 
-import { explain } from './api.js';
-import { fill, h, icon, notice } from './dom.js';
+import { connection, explain } from './api.js';
+import { fill, h, icon, notice, openDialog } from './dom.js';
+import { plural } from './format.js';
+import { drafts } from './keys_drafts.js';
+import { countDraftsOfOtherTabs } from './logins.js';
 
 // The node's advice on the Authorization header is meant for programmers.
 const HEADER_ADVICE = / Send (a token over HTTPS|the name and the password).*/;
+
+/**
+ * Names the logins that are not the page's, and that it cannot end.
+ * @param {boolean} wasAutomatic whether the browser or a proxy supplied the credential
+ */
+export function explainLogout(wasAutomatic) {
+  const remains = connection.isProxied ? ' A login at the proxy is separate, and continues.'
+    : wasAutomatic ? ' The browser still has your certificate, with which anybody here can log in again.' : '';
+  return `You are logged out in all tabs.${remains}`;
+}
+
+/** @param {Error} error with which the node has refused a credential that it accepted before */
+export function explainRefusal(error) {
+  // The node has one code for all causes.
+  const cause = /has expired|is suspended|cookie/.test(error.message)
+    ? explain(error) : 'The cluster no longer accepts your credential. It may have been revoked or changed.';
+  return drafts.all().length > 0 ? `${cause} Log in again to continue your unsaved edits.` : cause;
+}
+
+/**
+ * A logout leaves no value behind for the next user, so it asks first if any tab has unsaved edits.
+ * @param {string} label of the button that confirms
+ * @param {() => void} logOut
+ */
+export function confirmLogout(label, logOut) {
+  const elsewhere = countDraftsOfOtherTabs();
+  const count = drafts.all().length + elsewhere;
+  if (count === 0) {
+    logOut();
+    return;
+  }
+  const dialog = openDialog(`Discard ${plural(count, 'unsaved edit')}?`,
+    h('p', {}, elsewhere > 0 && `Other tabs, open or closed, have ${plural(elsewhere, 'unsaved edit')}. `,
+      'A discarded edit cannot be brought back.'),
+    h('div', { class: 'actions' },
+      h('button', { class: 'button', onclick: () => dialog.close() }, 'Cancel'),
+      h('button', { class: 'button primary danger', onclick: logOut }, label)));
+}
 
 /**
  * @param {HTMLElement} root
@@ -16,7 +58,7 @@ export function showLogin(root, reason, logIn) {
   const label = h('span', {}, 'Token');
   const user = h('input', { class: 'input', autocomplete: 'off' });
   user.addEventListener('input', () => fill(label, user.value ? 'Password' : 'Token'));
-  const message = h('div', { role: 'alert', hidden: !reason }, reason && notice('warning', reason));
+  const message = h('div', { role: 'alert', hidden: !reason }, reason && notice('info', reason));
 
   /** @param {import('./api.js').Credential} credential */
   async function attempt(credential) {

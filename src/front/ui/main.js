@@ -1,24 +1,29 @@
 // Starts the page: finds the user's rights, mounts the view that the address names, and polls the node.
 
-import { ApiError, connection, getCredential, json, send } from './api.js';
+import { ApiError, connection, getCredential, json, send, setCredential } from './api.js';
 import * as callers from './callers.js';
 import * as cluster from './cluster.js';
 import { emptyState, fill, h } from './dom.js';
 import { createFrame } from './frame.js';
 import { ignoreRepeatedGestures } from './gestures.js';
 import * as keys from './keys.js';
-import { logOutWithoutDrafts } from './keys_drafts.js';
-import { showLogin } from './login.js';
+import { drafts } from './keys_drafts.js';
+import { confirmLogout, explainLogout, explainRefusal, showLogin } from './login.js';
+import {
+  announceDrafts, announceLogout, forgetLogin, isLoginManual, keepLogin, restoreLogin, takeLogout,
+} from './logins.js';
 import { PROBE, monitor } from './monitor.js';
 import { clearReports } from './outcomes.js';
 import { currentRoute, navigate } from './router.js';
-import { ALL_RIGHTS, fetchRights, restoreCredential, storeCredential } from './session.js';
+import { ALL_RIGHTS, fetchIdentity } from './session.js';
 import * as tokens from './tokens.js';
 
 /** @typedef {import('./session.js').Rights} Rights */
 /** @typedef {Rights | 'unknown' | 'logged out'} Access */
 
 const POLL_MS = 1000;
+// A token's rights and its expiry can change.
+const IDENTITY_MS = 10_000;
 
 const VIEWS = [
   { path: '/', title: 'Cluster', mount: cluster.mount, allows: (/** @type {Rights} */ { monitor }) => monitor },
@@ -26,7 +31,9 @@ const VIEWS = [
   { path: '/callers', title: 'Callers', mount: callers.mount, allows: (/** @type {Rights} */ { admin }) => admin },
   {
     path: '/tokens', title: 'Tokens', mount: tokens.mount,
-    allows: (/** @type {Rights} */ { admin, name }) => admin && name !== null,
+    // A cluster without a secret has no tokens, though it may have etcd's users.
+    allows: (/** @type {Rights} */ { delegate, name }) =>
+      delegate && name !== null && monitor.status?.security !== 'open',
   },
 ];
 
@@ -37,11 +44,21 @@ let session = new AbortController();
 /** @type {{path: string, unmount: () => void} | null} */
 let mounted = null;
 let node = '';
+/** @type {number | undefined} */
+let expiresInMs;
+let identifiedAt = -Infinity;
 /** @type {unknown} */
 let failure = null;
 let wake = () => {};
 
-const frame = createFrame(() => logOutWithoutDrafts(() => logOut('')));
+const frame = createFrame({
+  logOut: () => confirmLogout('Discard and log out', logOut),
+  // No logout at the other node's origin could reach this one.
+  leave: (url) => confirmLogout('Discard and leave', () => {
+    logOut();
+    location.assign(url);
+  }),
+});
 
 function allowedViews() {
   return VIEWS.filter((view) => typeof rights === 'object' && view.allows(rights));
@@ -49,11 +66,15 @@ function allowedViews() {
 
 function renderFrame() {
   const user = typeof rights === 'object' ? rights.name : null;
-  frame.render({ node, user, views: allowedViews(), path: mounted?.path, failure });
+  frame.render({ node, user, expiresInMs, views: allowedViews(), path: mounted?.path, failure });
 }
 
 function unmount() {
-  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  for (const dialog of document.querySelectorAll('dialog')) {
+    dialog.close();
+    // A hidden tab delays the event at which a dialog removes itself.
+    dialog.remove();
+  }
   mounted?.unmount();
   mounted = null;
   fill(frame.main);
@@ -83,6 +104,8 @@ function setRights(next) {
   session.abort();
   session = new AbortController();
   rights = next;
+  expiresInMs = undefined;
+  identifiedAt = -Infinity;
   unmount();
   monitor.clear();
   clearReports();
@@ -91,20 +114,48 @@ function setRights(next) {
   wake();
 }
 
-/** @param {string} reason */
-function logOut(reason) {
-  storeCredential({});
+/**
+ * Ends the login of this tab, and removes all that it has shown.
+ * @param {string} reason
+ */
+function askForLogin(reason) {
+  forgetLogin();
   setRights('logged out');
   showLogin(frame.main, reason, async (credential) => {
-    storeCredential(credential);
+    const { signal } = session;
+    setCredential(credential);
     try {
-      setRights(await fetchRights());
+      const identity = await fetchIdentity({ signal });
+      // A second attempt has begun meanwhile.
+      if (getCredential() !== credential) return;
+      keepLogin(credential);
+      setRights(identity.rights);
       frame.main.focus({ preventScroll: true });
     } catch (error) {
-      if (getCredential() === credential) storeCredential({});
+      if (getCredential() === credential) forgetLogin();
       throw error;
     }
   });
+}
+
+function logOut() {
+  announceLogout(rights !== ALL_RIGHTS);
+  followLogout();
+}
+
+/** Every logout takes effect here, whichever tab it was in, and however long ago. */
+function followLogout() {
+  if (!takeLogout()) return;
+  // The address may name a key.
+  history.replaceState(null, '', `#${currentRoute().path}`);
+  const { token, user } = getCredential();
+  forgetLogin();
+  // A cluster without users has no form to log in.
+  if (rights === ALL_RIGHTS) unmount();
+  else if (rights === 'unknown') setRights('unknown');
+  else askForLogin(explainLogout(rights !== 'logged out' && !token && !user));
+  for (const { id } of drafts.all()) drafts.discard(id);
+  showRoute();
 }
 
 function hasCredential() {
@@ -116,35 +167,58 @@ function isForbidden(error) {
   return error instanceof ApiError && error.code === 'forbidden';
 }
 
-/** Asks /-/whoami only if the node knows the caller: without a secret, it would answer 403. */
-async function identify() {
+/**
+ * Asks /-/whoami only if the node has known users: without a secret, it would answer 403.
+ * @param {AbortSignal} signal
+ * @returns {Promise<Rights | null>} null if the user has yet to choose the credential that the browser presents
+ */
+async function identify(signal) {
   try {
-    if (hasCredential()) return await fetchRights();
+    if (hasCredential() || isLoginManual()) {
+      const identity = await fetchIdentity({ signal });
+      return hasCredential() ? identity.rights : null;
+    }
   } catch (error) {
     // The cluster has no secret any more.
     if (!isForbidden(error)) throw error;
-    storeCredential({});
+    forgetLogin();
   }
   try {
-    const { security } = /** @type {{security?: string}} */ (json(await send({ path: '/-/status' }, PROBE)));
+    const reply = await send({ path: '/-/status' }, { ...PROBE, signal });
     // On a secure node, a client certificate or a proxy may have supplied the credential.
-    if (security !== 'secure') return ALL_RIGHTS;
+    if (/** @type {{security?: string}} */ (json(reply)).security !== 'secure') return ALL_RIGHTS;
   } catch (error) {
     if (!isForbidden(error)) throw error;
   }
-  return fetchRights();
+  return (await fetchIdentity({ signal })).rights;
+}
+
+/** @param {AbortSignal} signal */
+async function followIdentity(signal) {
+  const identity = await fetchIdentity({ ...PROBE, signal });
+  if (JSON.stringify(identity.rights) !== JSON.stringify(rights)) setRights(identity.rights);
+  ({ node, expiresInMs } = identity);
+  identifiedAt = performance.now();
 }
 
 /** Also notices a revoked token, and a node that has died or returned. */
 async function poll() {
-  if (rights === 'unknown') setRights(await identify());
   const { signal } = session;
-  if (typeof rights === 'object' && rights.monitor) {
+  if (rights === 'unknown') {
+    const found = await identify(signal);
+    if (found) setRights(found);
+    else askForLogin('');
+  } else if (rights === 'logged out') {
+    if (node && connection.online && failure === null) return;
+    node = (await send({ path: '/-/live' }, { ...PROBE, signal })).headers.get('Consens-Node') ?? node;
+  } else if (!rights.monitor) {
+    await followIdentity(signal);
+  } else {
+    if (rights.name !== null && (isForbidden(failure) || performance.now() > identifiedAt + IDENTITY_MS)) {
+      await followIdentity(signal);
+    }
     await monitor.poll(signal);
     node = monitor.status?.node ?? node;
-  } else if (rights !== 'logged out' || !node || !connection.online || failure !== null) {
-    const { headers } = await send({ path: rights === 'logged out' ? '/-/live' : '/-/whoami' }, { ...PROBE, signal });
-    node = headers.get('Consens-Node') ?? node;
   }
 }
 
@@ -161,6 +235,7 @@ async function pollForever() {
         failure = error;
       }
       renderFrame();
+      if (session !== before) continue;
     }
     await new Promise((resolve) => {
       wake = () => resolve(null);
@@ -169,12 +244,27 @@ async function pollForever() {
   }
 }
 
-connection.addEventListener('unauthorized', () => {
+function shareDrafts() {
+  announceDrafts(drafts.all().map(({ id }) => id));
+}
+
+connection.addEventListener('unauthorized', (event) => {
   if (rights === 'logged out') return;
-  logOut(hasCredential() ? 'The cluster no longer accepts your credential. It may have been revoked.' : '');
+  const wasLoggedIn = hasCredential() || (rights !== 'unknown' && rights !== ALL_RIGHTS);
+  askForLogin(wasLoggedIn ? explainRefusal(/** @type {ErrorEvent} */ (event).error) : '');
 });
-document.addEventListener('visibilitychange', () => wake());
+drafts.addEventListener('change', shareDrafts);
+// A tab that is frozen, or in the browser's history, gets no storage event, but becomes visible before it is used.
+window.addEventListener('storage', followLogout);
+document.addEventListener('visibilitychange', () => {
+  followLogout();
+  // A duplicate of this tab may have discarded its copy of a draft.
+  shareDrafts();
+  wake();
+});
 window.addEventListener('hashchange', showRoute);
 ignoreRepeatedGestures();
-restoreCredential();
+followLogout();
+restoreLogin();
+shareDrafts();
 pollForever();

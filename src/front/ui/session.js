@@ -1,7 +1,8 @@
-// Who uses the page: the stored credential and its rights.
+// Who uses the page: the rights and the expiry of the credential.
 
-import { json, send, setCredential } from './api.js';
+import { json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
+import { formatDuration } from './format.js';
 
 /**
  * @typedef {object} Rights
@@ -10,6 +11,7 @@ import { fromJson, startsWith } from './bytes.js';
  * @property {Uint8Array[]} write
  * @property {boolean} monitor
  * @property {boolean} admin
+ * @property {boolean} delegate whether it may manage its child tokens
  */
 
 /**
@@ -18,17 +20,23 @@ import { fromJson, startsWith } from './bytes.js';
  * @property {AbortSignal} signal aborts when the view is unmounted
  */
 
-/** @typedef {import('./bytes.js').JsonBytes} JsonBytes */
 /**
- * @typedef {{name: string, read: JsonBytes[], write: JsonBytes[], monitor: boolean, admin: boolean, roles?: unknown}}
- *   Whoami
+ * @typedef {object} Identity
+ * @property {Rights} rights
+ * @property {number} [expiresInMs] only if that is soon
  */
 
-const STORAGE_KEY = 'consens-credential';
+/** @typedef {import('./bytes.js').JsonBytes} JsonBytes */
+/**
+ * @typedef {{name: string, read: JsonBytes[], write: JsonBytes[], monitor: boolean, admin: boolean,
+ *   delegate?: boolean, roles?: unknown, expires?: string, ttl_ms?: number}} Whoami
+ */
+
+const HOUR_MS = 3_600_000;
 const ALL_KEYS = [new Uint8Array()];
 
 /** @type {Rights} */
-export const ALL_RIGHTS = { name: null, read: ALL_KEYS, write: ALL_KEYS, monitor: true, admin: true };
+export const ALL_RIGHTS = { name: null, read: ALL_KEYS, write: ALL_KEYS, monitor: true, admin: true, delegate: true };
 
 /**
  * @param {Uint8Array[]} prefixes `read` or `write` of the rights
@@ -38,31 +46,50 @@ export function covers(prefixes, key) {
   return prefixes.some((prefix) => startsWith(key, prefix));
 }
 
-/** @returns {Promise<Rights>} */
-export async function fetchRights() {
-  const { name, read, write, monitor, admin, roles } = /** @type {Whoami} */ (json(await send({ path: '/-/whoami' })));
-  if (admin) return { ...ALL_RIGHTS, name };
-  // A token may read where it may write, but one of etcd's users may not.
-  return { name, read: [...read, ...(roles ? [] : write)].map(fromJson), write: write.map(fromJson), monitor, admin };
+/**
+ * The time by which tokens expire. The browser's clock may differ.
+ * @param {import('./api.js').Reply} reply
+ */
+export function timeOfNode({ headers }) {
+  return Date.parse(headers.get('Date') ?? '') || Date.now();
 }
 
 /**
- * Uses the credential, and keeps it until the tab closes. A password is not stored, so a reload asks for it again.
- * @param {import('./api.js').Credential} credential empty to log out
+ * Soon is the last tenth of the TTL, but at least an hour and at most a week.
+ * @param {{expires?: string, ttl_ms?: number}} token
+ * @param {number} now
  */
-export function storeCredential(credential) {
-  setCredential(credential);
-  try {
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(credential.user ? {} : credential));
-  } catch {
-    // The browser blocks storage, so a reload asks for the token again.
-  }
+export function expiresSoon({ expires, ttl_ms: ttl = 0 }, now) {
+  return Date.parse(expires ?? '') - now <= Math.min(Math.max(ttl / 10, HOUR_MS), 7 * 24 * HOUR_MS);
 }
 
-export function restoreCredential() {
-  try {
-    setCredential(JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? '{}'));
-  } catch {
-    setCredential({});
-  }
+/**
+ * The largest unit of a duration, such as "3 min" or "89 d".
+ * @param {number} ms
+ */
+export function formatSpan(ms) {
+  return formatDuration(Math.max(Math.round(ms / 1000), 1) * 1000).split(' ', 2).join(' ');
+}
+
+/** @param {Whoami} whoami */
+function rightsOf({ name, read, write, monitor, admin, delegate = false, roles }) {
+  if (admin) return { ...ALL_RIGHTS, name };
+  // A token may read where it may write, but one of etcd's users may not.
+  const readable = [...read, ...(roles ? [] : write)];
+  return { name, read: readable.map(fromJson), write: write.map(fromJson), monitor, admin, delegate };
+}
+
+/**
+ * @param {import('./api.js').Options} [options]
+ * @returns {Promise<Identity & {node: string}>}
+ */
+export async function fetchIdentity(options) {
+  const reply = await send({ path: '/-/whoami' }, options);
+  const whoami = /** @type {Whoami} */ (json(reply));
+  const now = timeOfNode(reply);
+  return {
+    rights: rightsOf(whoami),
+    expiresInMs: expiresSoon(whoami, now) ? Date.parse(whoami.expires ?? '') - now : undefined,
+    node: reply.headers.get('Consens-Node') ?? '',
+  };
 }
