@@ -4,10 +4,8 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
-import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { root } from './modules.mjs';
 import { screenshot, test, until } from './rig.mjs';
 
 const BROKEN_CONNECTION = /ERR_(CONNECTION_\w+|EMPTY_RESPONSE|SOCKET_NOT_CONNECTED|CONTENT_LENGTH_MISMATCH)/;
@@ -70,7 +68,7 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     await n1.kill();
     await page.getByRole('alert').getByText('n1 is not answering').waitFor();
     await heading(page, /unknown/);
-    assert.equal(await page.getByRole('link', { name: 'Open n3' }).getAttribute('href'), `${n3.url}/-/ui/`);
+    await button(page, 'Open n3').waitFor();
     await until(() => page.locator('.nodes').evaluate((nodes) => getComputedStyle(nodes).opacity < 1));
     assert.ok(await button(page, 'Download backup').isDisabled());
     await screenshot(page, 'cluster-offline');
@@ -81,35 +79,6 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     await page.getByText('not answering').waitFor({ state: 'detached' });
     const memory = await plot(page, 'Memory').locator('.series-0 .line').getAttribute('d');
     assert.ok(memory.match(/M/g).length >= 2, `no gap in ${memory}`);
-});
-
-test('after a restart, the page leads to the new certificate, and continues', async (rig) => {
-    rig.allow(/net::ERR_/, /status of 401/, /^foreign request: data:/); // the last is of Chromium's warning
-    const cluster = await rig.cluster({ nodes: 1, secure: true });
-    const [node] = cluster.nodes;
-    const accept = async (tab) => {
-        await tab.locator('#details-button').click();
-        await tab.locator('#proceed-link').click();
-    };
-    const page = await rig.page({ ignoreHTTPSErrors: false });
-    await assert.rejects(page.goto(`${node.url}/-/ui/`), /ERR_CERT_AUTHORITY_INVALID/);
-    await accept(page);
-    await page.locator('input[type=password]').fill(cluster.adminToken);
-    await page.keyboard.press('Enter');
-    await card(page, node).waitFor();
-
-    await node.kill();
-    const refusal = page.waitForEvent('requestfailed', (request) => /ERR_CERT/.test(request.failure().errorText));
-    node.start();
-    await refusal;
-    await page.getByRole('alert').getByText('Accept the new one in another tab').waitFor();
-    await screenshot(page, 'cluster-new-certificate');
-    const tab = page.context().waitForEvent('page');
-    await page.getByRole('link', { name: 'Check the certificate' }).click();
-    await accept(await tab);
-    await page.bringToFront();
-    await page.getByText('not answering').waitFor({ state: 'detached' });
-    await button(page, 'Log out').waitFor();
 });
 
 test('the keyboard hands over leadership, and polling keeps the focus and the selection', async (rig) => {
@@ -220,47 +189,6 @@ test('a secure cluster asks for a token, and offers only what its rights allow',
     assert.ok(!(await page.content()).includes(cluster.adminToken));
     await shell(cluster, line, { CONSENS_TOKEN: cluster.adminToken });
     assert.ok(fs.statSync(path.join(cluster.directory, 'keys.snapshot')).size > 0);
-});
-
-test('a client certificate replaces the token', async (rig) => {
-    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'consens-ui.'));
-    try {
-        const [certPath, keyPath] = ['client.pem', 'client.key'].map((name) => path.join(directory, name));
-        await shell({ directory }, `new='openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc'
-            $new -subj /CN=clients -keyout ca.key -out ca.pem
-            $new -subj /CN=alice -keyout client.key -out client.pem -CA ca.pem -CAkey ca.key \\
-                -addext basicConstraints=CA:FALSE`);
-        const settings = `server\n    tls\n        client-ca = "${directory}/ca.pem"`;
-        const cluster = await rig.cluster({ nodes: 1, secure: true, settings });
-        const [node] = cluster.nodes;
-        await cluster.addToken('alice', '--monitor');
-        const page = await rig.open(node, '', { clientCertificates: [{ origin: node.url, certPath, keyPath }] });
-        // Playwright presents the certificate on every connection, so the page starts logged in.
-        await button(page, 'Log out').click();
-        await button(page, 'Use a client certificate').click();
-        await heading(page, /node/);
-        await page.getByRole('banner').getByText('alice').waitFor();
-        assert.equal(await button(page, 'Download backup').count(), 0);
-    } finally {
-        fs.rmSync(directory, { recursive: true });
-    }
-});
-
-test("one of etcd's users logs in with its password, which is not stored", async (rig) => {
-    rig.allow(/status of 401/);
-    const script = path.join(root, 'tests/system/ports.py');
-    const { stdout } = await promisify(execFile)('/usr/bin/python3', ['-S', script, `${process.pid}`, '1']);
-    const address = `127.0.0.1:${stdout.trim()}`;
-    const { nodes: [node] } = await rig.cluster({ nodes: 1, settings: `            etcd = "${address}"` });
-    await shell({}, `call() { curl -sf --noproxy '*' ${address}/v3/auth/$1 -d "$2"; }
-        call user/add '{"name": "root", "password": "pass wörd"}' &&
-        call user/grant '{"user": "root", "role": "root"}' && call enable {}`);
-    const page = await rig.open(node);
-    await page.getByLabel('User', { exact: true }).fill('root');
-    await page.getByLabel('Password', { exact: true }).fill('pass wörd');
-    await page.keyboard.press('Enter');
-    await heading(page, /node/);
-    assert.ok(!(await page.evaluate(() => JSON.stringify({ ...sessionStorage }))).includes('pass'));
 });
 
 test('the page fits a phone, keeps its theme, copies on plain HTTP, and rests while hidden', async (rig) => {

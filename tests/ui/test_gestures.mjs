@@ -71,14 +71,22 @@ const ACTIONS = [
         isDone: async ({ node, id }) => await text(node, `${id}/k`) === 'kept',
     },
     {
-        name: 'create a token', file: 'tokens.js', verb: 'Create', matches: is('PUT', '/-/tokens/'),
+        name: 'create a token', file: 'tokens_forms.js', verb: 'Create', matches: is('PUT', '/-/tokens/'),
         prepare: () => '#/tokens',
         opener: ({ page }) => button(page, 'New token'),
         fill: ({ page, id }) => dialog(page).getByLabel('Name').fill(id),
         isDone: ({ node, id }) => hasToken(node, id),
     },
     {
-        name: 'revoke a token', file: 'tokens.js', verb: 'Revoke', matches: is('DELETE', '/-/tokens/'),
+        name: 'change a token', file: 'tokens_forms.js', verb: 'Save', matches: is('PATCH', '/-/tokens/'),
+        prepare: async ({ node, id }) => (await node.must('PUT', `/-/tokens/${id}`, { body: '{}' }), '#/tokens'),
+        opener: ({ page, id }) => button(page, `Change ${id}`),
+        fill: ({ page }) => dialog(page).getByLabel('TTL').fill('1h'),
+        isDone: async ({ node, id }) =>
+            (await node.must('GET', '/-/tokens')).json().tokens.some(({ name, expires }) => name === id && expires),
+    },
+    {
+        name: 'revoke a token', file: 'tokens_forms.js', verb: 'Revoke', matches: is('DELETE', '/-/tokens/'),
         prepare: async ({ node, id }) => (await node.must('PUT', `/-/tokens/${id}`, { body: '{}' }), '#/tokens'),
         opener: ({ page, id }) => button(page, `Revoke ${id}`),
         isDone: async ({ node, id }) => !await hasToken(node, id),

@@ -124,11 +124,3 @@ export function confirmDiscard(chosen, label, onDiscarded) {
       h('button', { class: 'button', onclick: () => dialog.close() }, 'Cancel'),
       h('button', { class: 'button primary danger', onclick: discard }, label)));
 }
-
-/**
- * A user who logs out leaves no value behind for the next one.
- * @param {() => void} logOut
- */
-export function logOutWithoutDrafts(logOut) {
-  confirmDiscard(drafts.all(), 'Discard and log out', logOut);
-}

@@ -105,11 +105,3 @@ class Monitor extends EventTarget {
 }
 
 export const monitor = new Monitor();
-
-/**
- * @param {Member} member
- * @returns {string | null} the address of the current view on that member
- */
-export function pageOf({ url }) {
-  return url && /^https?:\/\//.test(url) ? `${url}/-/ui/${location.hash}` : null;
-}
