@@ -1,8 +1,10 @@
 // The header, the theme, and the banner that reports a node that does not answer.
 
 import { ApiError, ROOT, explain } from './api.js';
+import { bootstrapCard } from './bootstrap.js';
 import { visible } from './bytes.js';
 import { h, icon, notice, patch, segmented } from './dom.js';
+import { hasRemovedOwnNode } from './members.js';
 import { monitor } from './monitor.js';
 import { formatSpan } from './session.js';
 
@@ -73,12 +75,19 @@ function outage({ node, user, failure }) {
   }
   const isSilent = code === 'unreachable' || code === 'proxy';
   const others = otherNodes(node);
+  if (hasRemovedOwnNode()) {
+    return notice('info',
+      h('div', { class: 'row' },
+        h('p', { class: 'outage-text' }, h('strong', {}, `${name} was removed from the cluster, and has exited. `),
+          'Disable its service, and go on at another node.'),
+        h('div', { class: 'row' }, ...others)));
+  }
   return notice(isSilent ? 'error' : 'warning',
     h('div', { class: 'row' },
       h('p', { class: 'outage-text' },
         h('strong', {}, isSilent ? `${name} is not answering. ` : `${name} cannot serve this page now. `),
         code !== 'unreachable' && `${explain(failure)} `,
-        'The page continues by itself when the node is back.',
+        'The page continues by itself if the node comes back.',
         link && ' However, a restart or a renewal changes a certificate that you accepted in the browser.'
           + ' Accept the new one in another tab, or reload.',
         user !== null && others.length > 0 && ' Opening another node logs you out of this one.'),
@@ -105,7 +114,7 @@ export function createFrame({ logOut, leave }) {
       h('div', { class: 'top-inner' },
         h('div', { class: 'brand' }, h('img', { src: 'icon.svg', alt: '' }), h('strong', {}, BRAND), place),
         navigation, account, themeSwitch())),
-    banner, main);
+    banner, bootstrapCard, main);
   let cluster = '';
 
   /** @param {FrameState} state */

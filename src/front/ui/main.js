@@ -1,6 +1,7 @@
 // Starts the page: finds the user's rights, mounts the view that the address names, and polls the node.
 
 import { ApiError, connection, getCredential, json, send, setCredential } from './api.js';
+import { checkBootstrap } from './bootstrap.js';
 import * as callers from './callers.js';
 import * as cluster from './cluster.js';
 import { emptyState, fill, h } from './dom.js';
@@ -235,6 +236,7 @@ async function pollForever() {
         failure = error;
       }
       renderFrame();
+      await checkBootstrap(rights === 'logged out', failure !== null);
       if (session !== before) continue;
     }
     await new Promise((resolve) => {
