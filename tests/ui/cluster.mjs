@@ -88,13 +88,13 @@ class Node {
 
     /**
      * Sends `target` as it is, on a secure cluster with the admin's token unless `token` gives another or null.
-     * Resolves to {status, headers, bytes, text, json()}.
+     * `waitMs` is the wait of a long poll. Resolves to {status, headers, bytes, text, json()}.
      */
-    async request(method, target, { body, headers = {}, token = this.#cluster.adminToken } = {}) {
+    async request(method, target, { body, headers = {}, token = this.#cluster.adminToken, waitMs = 0 } = {}) {
         const request = (this.#cluster.secure ? https : http).request({
             host: '127.0.0.1', port: this.port, method, path: target, ca: this.#cluster.ca, agent: false,
             headers: { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...headers },
-            signal: AbortSignal.timeout(DEADLINE_MS),
+            signal: AbortSignal.timeout(DEADLINE_MS + waitMs),
         });
         const response = await new Promise((resolve, reject) => {
             request.on('response', resolve).on('error', reject).end(body);

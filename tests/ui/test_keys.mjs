@@ -147,7 +147,7 @@ test('keys: the waiters of consens lock show, whichever nodes they wait on', asy
     await until(async () => (await first.must('GET', '/w/pool.holders/')).bytes.length > 0);
     const waiters = [lock('true', 'w/one', '--every', '1d'), lock('true', 'w/pool', '--holders', '1')];
     const polls = [second, third].map((node) => {
-        return node.must('PUT', '/w/one?wait=60s&ttl=1ms', { headers: { 'If-None-Match': '*' } });
+        return node.must('PUT', '/w/one?wait=60s&ttl=1ms', { headers: { 'If-None-Match': '*' }, waitMs: 60_000 });
     });
     const page = await rig.open(first, '#/keys?prefix=w/&key=w/one');
     rig.allow(/status of 404/);
