@@ -51,7 +51,7 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     for (const node of [n1, n2, n3]) await card(page, node).getByText(version).waitFor();
     await page.getByText('No earlier revision').waitFor();
     await n1.must('PUT', '/k');
-    await page.getByText(/^Back to revision 1, by time to .* \d\d:\d\d:\d\d /).waitFor();
+    await page.getByText(/^Back to revision 1; times since .* \d\d:\d\d:\d\d /).waitFor();
     await page.getByText('None known').waitFor();
     await n2.must('GET', '/-/snapshot');
     await page.locator('dt:text("Last backup") + dd').getByText('ago').waitFor();

@@ -331,4 +331,12 @@ test('editor: a save stores the TTL and the owner that the form shows', async (r
     await page.getByText('Saving changes the TTL from 90m to 1h, and the owner from life/owner to none.').waitFor();
     await confirm(page, 'Restore');
     assert.deepEqual([await text(node, 'life/k'), ...await lifetime()], ['old', '3600000', undefined]);
+
+    // A renewal makes no revision.
+    await button(page, 'Edit').click();
+    await node.must('POST', '/life/k?touch&ttl=20s');
+    await button(page, 'Save').click();
+    await page.getByText('This also changes the TTL from 20s to 1h.').waitFor();
+    await confirm(page, 'Overwrite with mine');
+    assert.deepEqual(await lifetime(), ['3600000', undefined]);
 });

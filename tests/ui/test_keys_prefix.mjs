@@ -103,7 +103,9 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
 test('prefix: a deletion offers its undo', async (rig) => {
     const node = await sharedNode(rig);
     const page = await rig.open(node, '#/keys');
-    const cases = [['back/', 'back/a'], ["-it's $a/", "-it's $a/a"], ['odd\\x{ff}/', Buffer.from('odd\xff/a', 'latin1')]];
+    const cases = [
+        ['back/', 'back/a'], ["-it's $a/", "-it's $a/a"], ['odd\\x{ff}/', Buffer.from('odd\xff/a', 'latin1')],
+    ];
     for (const [prefix, key] of cases) {
         await node.must('PUT', pathOf(key), { body: 'kept' });
         await page.getByLabel('Starts with').fill(prefix);

@@ -47,7 +47,7 @@ test('undo: a deletion by curl returns with TTLs and owners, but spares locks an
     const preview = (name) => dialog(page).getByRole('list', { name }).getByRole('listitem');
     await preview('4 keys will be restored').getByText('undo-far owned by undo/owner').waitFor();
     assert.deepEqual(await preview('3 keys will not be restored').allTextContents(), [
-        'undo/early it has changed since', 'undo/lock it was a lock, whose holder has stopped',
+        'undo/early it has changed since', 'undo/lock it was a lock, and would block others',
         'undo/lock/.consens-lock its owner is gone, or is not yours']);
     await screenshot(page, 'undo-preview');
     assert.equal(await stored(node, 'undo/a'), null);

@@ -118,12 +118,16 @@ test('keys: a conflict shows both values, and only the user overwrites', async (
     await dialog(page).getByText('newer').waitFor();
     assert.equal(await text(node, 'race/k'), 'newer');
     await dialog(page).getByText('race/part').waitFor();
-    await node.must('PUT', '/race/late?owner=race/k');
+    await button(dialog(page), 'Delete anyway').waitFor();
+    await node.must('PUT', '/race/part?owner=race/k', { body: 'unseen' });
     await button(dialog(page), 'Delete anyway').click();
     await dialog(page).getByText('The keys that it owns have changed').waitFor();
+    await node.must('PUT', '/race/late?owner=race/k');
+    await button(dialog(page), 'Delete').click();
     await dialog(page).getByText('race/late').waitFor();
     assert.equal(await text(node, 'race/k'), 'newer');
-    await confirm(page, 'Delete with all that it owns');
+    await button(dialog(page), 'Delete with all that it owns').click();
+    await confirm(page, 'Delete anyway');
     assert.equal(await stored(node, 'race/part'), null);
     await page.getByText('This key was deleted').waitFor();
     await until(() => pane(page).evaluate((element) => element.contains(document.activeElement)));
@@ -164,7 +168,12 @@ test('keys: a deletion does not conflict with the save just before it', async (r
     await button(page, 'Edit').click();
     let releaseReads;
     const released = new Promise((resolve) => (releaseReads = resolve));
-    await page.route(`**${hexPathOf('own/k')}`, (route) => released.then(() => route.continue()));
+    let isSaved = false;
+    await page.route(`**${hexPathOf('own/k')}*`, async (route) => {
+        if (route.request().method() === 'PUT') isSaved = true;
+        else if (isSaved) await released;
+        await route.continue();
+    });
     await confirm(page, 'Save');
     await button(page, 'Delete').click();
     releaseReads();

@@ -101,3 +101,28 @@ test('tokens: a team manages its children, and learns that its own token expires
     await cluster.command('token', 'set', 't-team', '--ttl', '1ms');
     await page.getByText('The token has expired').waitFor();
 });
+
+test('tokens: a list on one line, and the revocation of a replaced token, ask first', async (rig) => {
+    rig.allow(/status of 401/);
+    const cluster = await rig.sharedCluster({ nodes: 1, secure: true });
+    const page = await rig.open(cluster.nodes[0], '#/tokens');
+    const form = page.getByRole('dialog');
+    await cluster.addToken('twice', '--read', 'old/');
+    await page.getByLabel('Token', { exact: true }).fill(cluster.adminToken);
+    await page.keyboard.press('Enter');
+    await button(page, 'New token').click();
+    await form.getByLabel('Name').fill('list');
+    await form.getByLabel('Read', { exact: true }).fill('app/, shared/');
+    await button(form, 'Create').click();
+    await form.getByText('Is "app/, shared/" one prefix?').waitFor();
+    await button(form, 'Cancel').click();
+
+    await button(page, 'Revoke twice').click();
+    await cluster.command('token', 'rm', 'twice');
+    const token = await cluster.addToken('twice', '--write', 'new/');
+    await button(form, 'Revoke').click();
+    await form.getByText(/changed or replaced.*Write new\//).waitFor();
+    await cluster.nodes[0].must('GET', '/-/whoami', { token });
+    await button(form, 'Revoke it anyway').click();
+    await page.getByText('twice was revoked.').waitFor();
+});

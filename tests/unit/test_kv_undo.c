@@ -280,8 +280,8 @@ static void a_key_returns_to_its_lease_while_that_exists(void **state)
     (void)state;
     (void)apply(
         (struct operation){.number = OP_LEASE_GRANT, .lease = LEASE, .amount = 5000});
-    commit("['put', 'a', '', {'lease': 7}]");
-    assert_string_equal(undo(clear("")), "create a");
+    commit("['put', 'a', '', {'lease': 7}], ['put', 'm/7', '', {'lease': 7}]");
+    assert_string_equal(undo(clear("")), "create a, lock m/7"); // an etcd lock
     assert_int_equal(item_of("a").lease, LEASE);
     (void)apply((struct operation){.number = OP_LEASE_REVOKE, .lease = LEASE});
     assert_string_equal(undo(kv_revision(kv)), "no_lease a");

@@ -5,8 +5,8 @@
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-// Controls, format characters (bidirectional and zero-width ones), all separators but the space, and blank Braille.
-const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+// Controls, format characters (bidirectional and zero-width ones), all separators but the space, and two blank symbols.
+const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800\ufffc]/gu;
 // A space can be seen only between two other characters of a name.
 const HIDDEN_SPACE = /(?<=^|[/ ]) | (?=$|[/ ])/g;
 // The braces keep ordinary text, such as C:\x86\bin, from being an escape.

@@ -72,7 +72,7 @@ function reach(status) {
   if (!status?.history) return null;
   const { history: { oldest_revision: oldest }, history_since: time } = status;
   if (oldest >= (status.revision ?? 0)) return 'No earlier revision';
-  return `Back to revision ${formatCount(Math.max(oldest, 1))}${time ? `, by time to ${formatTime(time)}` : ''}`;
+  return `Back to revision ${formatCount(Math.max(oldest, 1))}${time ? `; times since ${formatTime(time)}` : ''}`;
 }
 
 /** @param {Status | null} status */

@@ -74,7 +74,7 @@ export function openDelete(item, context) {
       fill(consequence,
         owned.count > 0 && notice('warning', headline, ownedList(owned, keyName)),
         isPartial && h('p', { class: 'hint' }, 'If it owns keys that this token cannot read, they are deleted too.'));
-      return [owned.count, ...owned.keys].join(' ');
+      return [owned.count, owned.revision, ...owned.keys].join(' ');
     } catch (error) {
       const text = 'Any keys that it owns are deleted too, but cannot be listed. ';
       fill(consequence, notice('warning', text, explain(error)));
@@ -98,7 +98,9 @@ export function openDelete(item, context) {
    */
   async function check({ consents }) {
     if (consents.has('owned')) return null;
-    const owned = await drawOwned();
+    const [owned, latest] = await Promise.all([drawOwned(), readKey(item.key, current, signal).catch(() => current)]);
+    // A lock that has changed hands also has other owned keys, and the new holder matters more.
+    if (owned !== announced && latest && latest.revision !== current.revision) return onConflict(latest);
     if (owned === announced) return null;
     return {
       headline: `The keys that it owns ${owned === null ? 'may have' : 'have'} changed.`,

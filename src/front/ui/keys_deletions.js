@@ -29,9 +29,9 @@ const KEYS_SHOWN = 3;
 const SHORT_TTL_MS = 60_000;
 
 /** @param {Listed} change */
-function isShortLived({ reason, previous = {} }) {
+function isShortLived({ key, reason, previous = {} }) {
   // A lasting owner may have short-lived keys.
-  return isClaim(previous) || (reason !== 'owner' && (previous.ttl_ms ?? Infinity) <= SHORT_TTL_MS);
+  return isClaim({ ...previous, key }) || (reason !== 'owner' && (previous.ttl_ms ?? Infinity) <= SHORT_TTL_MS);
 }
 
 /**

@@ -15,7 +15,7 @@ import { covers } from './session.js';
  * @property {import('./keys_lifetime.js').Lifetime} lifetime
  * @property {import('./keys_input.js').InputState} value
  * @property {boolean} isNew whether the user chooses the key
- * @property {import('./keys_editor.js').Origin} origin
+ * @property {import('./keys_lifetime.js').Origin} origin
  * @property {boolean} wasJson
  * @property {boolean} isSent a save has started, and may have been applied
  * @property {boolean} isOpen the user has not closed its editor

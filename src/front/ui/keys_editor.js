@@ -9,7 +9,7 @@ import { diffView } from './keys_diff.js';
 import { DRAFTS_MAX, drafts } from './keys_drafts.js';
 import { ValueInput } from './keys_input.js';
 import { isJsonDocument } from './keys_json.js';
-import { LifetimeInput, lifetimeOf } from './keys_lifetime.js';
+import { LifetimeInput, findRenewal, lifetimeOf, originOf } from './keys_lifetime.js';
 import { lockWarning } from './keys_locks.js';
 import { folderOf, isSame, keyAddress, keyName, parseKey } from './keys_names.js';
 import { putRequest, readKey } from './keys_requests.js';
@@ -23,8 +23,6 @@ import { covers } from './session.js';
 /** @typedef {import('./keys_drafts.js').Draft} Draft */
 /** @typedef {import('./session.js').Context} Context */
 
-/** @typedef {{revision: number, lifetime: import('./keys_lifetime.js').Lifetime}} Origin revision 0 is no key */
-
 /**
  * @typedef {object} Start
  * @property {Uint8Array} key only a suggestion if there is no item, `restored` or `draft`
@@ -36,14 +34,6 @@ import { covers } from './session.js';
 const KEY_BYTES_MAX = 8192; // the node reports a lower limit of its own
 const NO_BYTES = new Uint8Array();
 const DIFF_DELAY_MS = 200;
-
-/**
- * @param {Item | null} item
- * @returns {Origin}
- */
-function originOf(item) {
-  return { revision: item?.revision ?? 0, lifetime: lifetimeOf(item) };
-}
 
 class Editor {
   #name = textField('Key', 'Slashes make folders. Write a byte that is not text as \\x{ff}.');
@@ -144,7 +134,7 @@ class Editor {
     this.#review.addEventListener('toggle', () => this.#drawDiff());
     this.dialog.addEventListener('close', () => {
       const isKept = this.#amendDraft({ isOpen: this.#context.signal.aborted });
-      if (isKept && !this.#isSent) toast('Your edit is kept in this tab');
+      if (isKept && !this.#isSent && !this.#context.signal.aborted) toast('Your edit is kept in this tab');
     });
   }
 
@@ -165,21 +155,30 @@ class Editor {
     if (!covers(write, key)) {
       throw new Error(`This token may write only keys that start with ${write.map(display).join(' or ')}`);
     }
-    // A renewal can change the TTL without a new revision, so the latest reading counts.
-    const replacesStored = this.#hasConflict ? consents.has('overwrite') : this.#stored !== null;
-    const { revision, lifetime } = replacesStored ? originOf(this.#stored) : this.#origin;
+    const { revision, lifetime } = this.#replaced(consents);
     const isKept = revision > 0 && this.#lifetime.changesFrom(lifetime).length === 0;
     const value = this.#value.bytes();
     return putRequest({ key, value, revision, lifetime: isKept ? null : this.#lifetime.read() }, idempotencyKey);
   }
 
+  /** @param {Set<string>} consents */
+  #replaced(consents) {
+    return consents.has('overwrite') ? originOf(this.#stored) : this.#origin;
+  }
+
   /**
    * @param {Attempt} attempt
-   * @returns {Question | null}
+   * @returns {Promise<Question | null>}
    */
-  #check({ consents }) {
+  async #check({ consents, signal }) {
     const key = this.#key();
     if (this.#hasConflict && !consents.has('overwrite')) return this.#askToOverwrite();
+    const renewed = await findRenewal(key, this.#replaced(consents), this.#stored, signal);
+    if (renewed) return this.#onConflict(renewed, 'Its TTL is new, and nothing was written.');
+    const { restored } = this.#start;
+    const lease = restored && !consents.has('lease')
+      && await this.#lifetime.askAboutLease(restored, this.#stored, signal);
+    if (lease) return lease;
     if (this.#isNew && !this.#hasConflict && isSame(folderOf(key), key) && !consents.has('folder')) {
       return {
         headline: 'Create a key whose name ends in a slash?',
@@ -325,7 +324,7 @@ class Editor {
    * @returns {Question | null} null if the key is as expected, so that the node's own message stands
    */
   #onConflict(current, outcome) {
-    const hasConflict = (current?.revision ?? 0) !== this.#origin.revision;
+    const hasConflict = JSON.stringify(originOf(current)) !== JSON.stringify(this.#origin);
     this.#showStored(current, hasConflict);
     if (!hasConflict) return null;
     if (!current) {

@@ -28,6 +28,7 @@ const HEX_BYTES_MAX = 64 * 1024;
 const FILE_BYTES_MAX = 2 * 1024 * 1024;
 // A replacement that Ctrl+Z can undo takes time for each line.
 const UNDONE_LINES_MAX = 500;
+const NOT_TEXT = 'As text, this value would change: it is binary, or mixes line endings.';
 const NO_FILE = new Error('Choose a file, or enter the value as text.');
 
 /**
@@ -103,8 +104,9 @@ export class ValueInput {
     this.#file.addEventListener('change', () => void this.#readFile());
     if (start instanceof Uint8Array) {
       this.#bytes = this.#initial = start;
-      if (asEditableText(start)) this.#switchTo('Text');
-      else this.#switchTo(start.length <= HEX_BYTES_MAX ? 'Hex' : 'File');
+      const isText = asEditableText(start) !== null;
+      this.#switchTo(isText ? 'Text' : start.length <= HEX_BYTES_MAX ? 'Hex' : 'File');
+      if (!isText && this.#mode === 'Hex') this.#hint.prepend(`${NOT_TEXT} `);
     } else {
       this.#restore(start);
     }
@@ -307,7 +309,7 @@ export class ValueInput {
       return 'Two hexadecimal digits for each byte. Spaces are ignored.';
     }
     const editable = asEditableText(bytes);
-    if (!editable) throw new Error('As text, this value would change: it is binary, or mixes line endings.');
+    if (!editable) throw new Error(NOT_TEXT);
     this.#crlf.checked = editable.newline === '\r\n';
     this.#mark = editable.text.startsWith('\ufeff') ? '\ufeff' : '';
     this.area.value = editable.text.slice(this.#mark.length);

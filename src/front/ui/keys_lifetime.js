@@ -5,9 +5,11 @@ import { h, notice, textField, update } from './dom.js';
 import { durationText, parseDuration } from './format.js';
 import { hasEtcdLease } from './keys_locks.js';
 import { parseKey } from './keys_names.js';
+import { hadEtcdLease, readKey } from './keys_requests.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
 /** @typedef {{ttl: string, owner: string}} Lifetime as it is typed; empty for none */
+/** @typedef {{revision: number, lifetime: Lifetime}} Origin The state that a save replaces. Revision 0 is no key. */
 
 /**
  * @param {{ttlMs: number | null, owner: Uint8Array | null} | null | undefined} item
@@ -15,6 +17,28 @@ import { parseKey } from './keys_names.js';
  */
 export function lifetimeOf(item) {
   return { ttl: item?.ttlMs ? durationText(item.ttlMs) : '', owner: item?.owner ? display(item.owner) : '' };
+}
+
+/**
+ * @param {Item | null} item
+ * @returns {Origin}
+ */
+export function originOf(item) {
+  return { revision: item?.revision ?? 0, lifetime: lifetimeOf(item) };
+}
+
+/**
+ * A renewal can change the TTL without a new revision, so the condition of a save would miss it.
+ * @param {Uint8Array} key
+ * @param {Origin} origin
+ * @param {Item | null} known
+ * @param {AbortSignal} signal
+ * @returns {Promise<Item | null>} the key, if only its TTL differs
+ */
+export async function findRenewal(key, { revision, lifetime }, known, signal) {
+  // If the node is away, the save says so.
+  const item = revision > 0 ? await readKey(key, known, signal).catch(() => null) : null;
+  return item?.revision === revision && lifetimeOf(item).ttl !== lifetime.ttl ? item : null;
 }
 
 export class LifetimeInput {
@@ -56,6 +80,24 @@ export class LifetimeInput {
     return /** @type {const} */ ([['ttl', 'TTL'], ['owner', 'owner']])
       .filter(([field]) => typed[field] !== stored[field])
       .map(([field, name]) => `the ${name} from ${stored[field] || 'none'} to ${typed[field] || 'none'}`);
+  }
+
+  /**
+   * @param {Item} restored
+   * @param {Item | null} stored
+   * @param {AbortSignal} signal
+   * @returns {Promise<import('./action.js').Question | null>} if a value that had a lease would become permanent
+   */
+  async askAboutLease(restored, stored, signal) {
+    const { ttlMs, owner } = this.read();
+    const mayEnd = ttlMs || owner || restored.ttlMs || restored.owner || (stored && hasEtcdLease(stored));
+    // The history may have dropped the value that the dialog still holds.
+    if (mayEnd || !await hadEtcdLease(restored, signal).catch(() => false)) return null;
+    return {
+      headline: 'This value had an etcd lease, which Restore cannot attach.',
+      text: 'Without a TTL, the key never expires. Undo, under Recent deletions, restores a key with its lease.',
+      answer: 'Restore without a lease', consent: 'lease',
+    };
   }
 
   /** @param {Item | null} stored the key that a save replaces */

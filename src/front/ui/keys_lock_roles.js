@@ -104,7 +104,8 @@ function isMarker(key) {
  */
 export function isClaim({ key = '', owner, lease }) {
   const name = display(fromJson(key));
-  if (lease) return RANDOM_LEASE_NAME.test(name);
+  // Both numbers are rounded alike.
+  if (lease) return parseInt(LEASE_NAME.exec(name)?.[0].slice(1) ?? '', 16) === lease;
   return owner !== undefined && (MARKER_NAME.test(name) || SEAT_MARKER_NAME.test(name));
 }
 

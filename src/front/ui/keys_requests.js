@@ -25,6 +25,7 @@ import { durationText } from './format.js';
  * @typedef {object} Listed An element of a list or of a watch event: a key without its value, or a common prefix.
  * @property {JsonBytes} [key]
  * @property {JsonBytes} [prefix]
+ * @property {number} [revision]
  * @property {number} [created]
  * @property {number} [version]
  * @property {number} [ttl_ms]
@@ -40,7 +41,10 @@ import { durationText } from './format.js';
  *   transaction.
  */
 
-/** @typedef {{keys: Uint8Array[], count: number}} Owned The first keys of an owner, and the number of all. */
+/**
+ * @typedef {{keys: Uint8Array[], count: number, revision?: number}} Owned The first keys of an owner, the number of
+ *   all, and the latest revision of those first keys.
+ */
 
 const OWNED_KEYS_SHOWN = 20;
 const EXPORT_PAGE_KEYS = 10_000;
@@ -202,6 +206,7 @@ export async function readOwned(owner, roots, signal, limit = OWNED_KEYS_SHOWN) 
   return {
     keys: items.map((item) => fromJson(item.key ?? '')),
     count: results.reduce((sum, result) => sum + (result.count ?? 0), 0),
+    revision: Math.max(0, ...items.map((item) => item.revision ?? 0)),
   };
 }
 
@@ -273,6 +278,16 @@ export async function readKeyAt(key, revision, signal) {
     if (!(error instanceof ApiError && error.status === 404 && error.headers.has('Consens-Revision'))) throw error;
     return { item: null, revision: Number(error.headers.get('Consens-Revision')) };
   }
+}
+
+/**
+ * No header names the lease of an earlier state.
+ * @param {Item} item
+ * @param {AbortSignal} signal
+ */
+export async function hadEtcdLease({ key, revision }, signal) {
+  const body = JSON.stringify({ key: toJson(key), revision });
+  return 'lease' in /** @type {Listed} */ (json(await send({ method: 'POST', path: '/-/json/get', body }, { signal })));
 }
 
 /**

@@ -17,14 +17,15 @@ const HEADER_ADVICE = / Send (a token over HTTPS|the name and the password).*/;
 export function explainLogout(wasAutomatic) {
   const remains = connection.isProxied ? ' A login at the proxy is separate, and continues.'
     : wasAutomatic ? ' The browser still has your certificate, with which anybody here can log in again.' : '';
-  return `You are logged out in all tabs.${remains}`;
+  return `You are logged out in all tabs of ${location.host}.${remains}`;
 }
 
 /** @param {Error} error with which the node has refused a credential that it accepted before */
 export function explainRefusal(error) {
   // The node has one code for all causes.
   const cause = /has expired|is suspended|cookie/.test(error.message)
-    ? explain(error) : 'The cluster no longer accepts your credential. It may have been revoked or changed.';
+    ? explain(error).replace(HEADER_ADVICE, '')
+    : 'The cluster no longer accepts your credential. It may have been revoked or changed.';
   return drafts.all().length > 0 ? `${cause} Log in again to continue your unsaved edits.` : cause;
 }
 

@@ -99,7 +99,7 @@ export function forgetLogin() {
   setCredential({});
   own.set('mask', '');
   own.set('masked', '');
-  // An earlier release, before a reload of this tab, kept the token there.
+  // A tab that was open during an upgrade may still have a token there.
   own.use((storage) => storage.removeItem('consens-credential'));
 }
 

@@ -119,6 +119,11 @@ function termFields(initial, { isChild, ttlHint }, further) {
   const [read, write] = [0, 1].map(() => h('textarea', { class: 'input mono prefixes', spellcheck: 'false' }));
   read.value = (initial.read ?? []).map(prefixText).join('\n');
   write.value = (initial.write ?? []).map(prefixText).join('\n');
+  for (const area of [read, write]) {
+    const fit = () => (area.rows = Math.max(2, area.value.split('\n').length));
+    area.addEventListener('input', fit);
+    fit();
+  }
   const hasPartial = `${read.value}\n${write.value}`.split('\n').some((line) => !/(^|^""|[/:])$/.test(line));
   const partial = checkbox('Allow partial prefixes: web also covers webshop', hasPartial);
   const monitor = checkbox('Monitor', initial.monitor);
@@ -161,7 +166,16 @@ function termFields(initial, { isChild, ttlHint }, further) {
     return options.length > 0 ? `?${options.join('&')}` : '';
   }
 
-  return { content, terms, query };
+  /** @type {import('./action.js').Action['check']} */
+  const check = ({ consents }) => {
+    const list = `${read.value}\n${write.value}`.split('\n').find((line) => /[/:][,;\s]+\S/.test(line));
+    return list === undefined || consents.has('list') ? null : {
+      headline: `Is "${list.trim()}" one prefix?`, text: 'Otherwise put each on a line of its own.',
+      answer: 'It is one prefix', consent: 'list',
+    };
+  };
+
+  return { content, terms, query, check };
 }
 
 /**
@@ -196,6 +210,7 @@ export function openCreate({ admin: isAdmin, name: user }) {
     title: 'New token',
     verb: 'Create',
     content: [name.element, ...fields.content],
+    check: fields.check,
     request: () => {
       if (!NAME.test(fullName())) {
         throw new Error('A name has up to 64 letters, digits and ._@-, and begins with a letter or digit.');
@@ -243,7 +258,8 @@ function describe(token) {
  */
 export function openChange(token, listed) {
   const { name, parent, expires } = token;
-  const ttlHint = `From now, or never. Empty keeps ${expires ? formatTime(expires) : 'never'}.`;
+  const expiry = expires ? `expires on ${formatTime(expires)}` : 'never expires';
+  const ttlHint = `From now, or never. If empty, it ${expiry}.`;
   const fields = termFields(token, { isChild: parent !== undefined, ttlHint });
   const before = fields.terms();
   const hasChildren = listed.tokens.some((each) => each.parent === name);
@@ -256,6 +272,7 @@ export function openChange(token, listed) {
         hasChildren ? ', also for its children.' : '.'),
       ...fields.content,
     ],
+    check: fields.check,
     request: () => {
       const { grants, delegate, ttl, quota } = fields.terms();
       if (name === listed.rights.name && !grants.admin) {
@@ -291,6 +308,21 @@ export function openChange(token, listed) {
   });
 }
 
+/**
+ * @param {Token} shown
+ * @param {Token[]} tokens as they are now
+ * @param {Set<string>} consents
+ * @param {string} verb
+ * @returns {import('./action.js').Question | null}
+ */
+function askIfChanged(shown, tokens, consents, verb) {
+  const current = tokens.find(({ name }) => name === shown.name);
+  const consent = `token ${current?.fingerprint}`;
+  if (!current || current.fingerprint === shown.fingerprint || consents.has(consent)) return null;
+  const headline = 'The token was changed or replaced since this dialog opened.';
+  return { headline, text: describe(current), answer: `${verb} it anyway`, consent };
+}
+
 /** @param {Token} token */
 export function openConfirm(token) {
   new ActionDialog({
@@ -303,6 +335,7 @@ export function openConfirm(token) {
       rightsOf({ ...token, suspended: false }),
     ],
     request: () => ({ method: 'POST', path: `${pathOf(token.name)}/confirm` }),
+    check: async ({ consents }) => askIfChanged(token, await listTokens(), consents, 'Confirm'),
     run: async (request) => {
       await send(request);
       return `${visible(token.name)} was confirmed.`;
@@ -321,7 +354,8 @@ function someNames(names) {
  * @param {Token} token
  * @param {Listed} listed
  */
-export function openRevoke({ name }, { tokens }) {
+export function openRevoke(token, { tokens }) {
+  const { name } = token;
   const childrenIn = (/** @type {Token[]} */ all) =>
     all.filter(({ parent }) => parent === name).map((each) => each.name);
   const shown = childrenIn(tokens);
@@ -337,9 +371,9 @@ export function openRevoke({ name }, { tokens }) {
     ],
     request: () => ({ method: 'DELETE', path: pathOf(name) }),
     check: async ({ consents }) => {
-      if (consents.has('children')) return null;
-      const added = childrenIn(await listTokens()).filter((child) => !shown.includes(child));
-      return added.length === 0 ? null : {
+      const now = await listTokens();
+      const added = childrenIn(now).filter((child) => !shown.includes(child));
+      return added.length === 0 || consents.has('children') ? askIfChanged(token, now, consents, 'Revoke') : {
         headline: `It has ${plural(added.length, 'new child token')}:`, text: someNames(added),
         answer: 'Revoke them too', consent: 'children',
       };

@@ -27,7 +27,7 @@ static const struct {
     [UNDO_SKIP_ERASED] = {"skip", "erased", "its old value was erased"},
     [UNDO_SKIP_OLD_RELEASE] = {"skip", "old_release",
                                "a key with a TTL returns only at cluster level 7"},
-    [UNDO_SKIP_LOCK] = {"skip", "lock", "it was a lock, whose holder has stopped"},
+    [UNDO_SKIP_LOCK] = {"skip", "lock", "it was a lock, and would block others"},
     [UNDO_SKIP_TEMPORARY] = {"skip", "temporary", "it has a TTL, an owner or a lease"},
 };
 

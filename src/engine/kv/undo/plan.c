@@ -13,6 +13,9 @@
 #include "engine/kv/undo/target.h"
 #include "protocol/api/lock.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 enum { PAGE_WORK = 2 * WORK_OF_TURN };
 
 #define UNDO_NOTHING UNDO_ACTIONS // the key is as wanted
@@ -95,6 +98,18 @@ static bool was_lock(struct plan *plan, struct cs_view key)
     return is_found && view_compare(marker.put.owner, key) == 0;
 }
 
+/* A client of etcd's locks and elections names its key NAME/LEASE, and deletes it to resign. */
+static bool was_claim(const struct operation *put)
+{
+    const bool is_negative = (int64_t)put->lease < 0;
+    char end[sizeof "/-8000000000000000"];
+    (void)snprintf(end, sizeof end, "/%s%" PRIx64, is_negative ? "-" : "",
+                   is_negative ? -put->lease : put->lease);
+    const size_t bytes = strlen(end);
+    return put->lease != 0 && put->key.bytes >= bytes &&
+           memcmp(put->key.data + put->key.bytes - bytes, end, bytes) == 0;
+}
+
 /* Ignores the key's owner, and the keys that its deletion would take along. */
 static enum undo_action judge_alone(struct plan *plan, const struct wanted *wanted)
 {
@@ -115,7 +130,7 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
     if (put->ttl_ms > 0 && put->ttl_left_ms == 0) {
         return UNDO_SKIP_EXPIRED;
     }
-    if (put->ttl_ms > 0 && was_lock(plan, put->key)) {
+    if (put->ttl_ms > 0 ? was_lock(plan, put->key) : was_claim(put)) {
         return UNDO_SKIP_LOCK;
     }
     if (put->ttl_ms > 0 && plan->kv->level < LEVEL_UNDO) {
