@@ -271,14 +271,14 @@ test('keys: an etcd lock shows its holder and its queue', async (rig) => {
 
     // A released lock is no deletion, and Restore does not drop a lease in silence.
     rig.allow(/status of 404/);
-    for (const key of ['free/1', 'free/aa']) {
+    for (const key of ['free/1', 'free/lock/aa']) {
         await call('kv/put', { key: btoa(key), lease: 0xaa });
         await call('kv/deleterange', { key: btoa(key) });
     }
     await page.goto(`${node.url}/-/ui/#/keys?prefix=free/&key=free/1`);
     await button(page.locator('.keys-bar', { hasText: 'free' }), 'Recent deletions').click();
     await dialog(page).getByText('free/1').waitFor();
-    assert.equal(await dialog(page).getByText('free/aa').count(), 0);
+    assert.equal(await dialog(page).getByText('free/lock/aa').count(), 0);
     await button(dialog(page), 'Close').click();
     await button(page, 'History').click();
     await dialog(page).getByRole('button', { name: /^Restore/ }).click();

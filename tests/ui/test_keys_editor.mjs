@@ -334,6 +334,7 @@ test('editor: a save stores the TTL and the owner that the form shows', async (r
 
     // A renewal makes no revision.
     await button(page, 'Edit').click();
+    await area(page).fill('new');
     await node.must('POST', '/life/k?touch&ttl=20s');
     await button(page, 'Save').click();
     await page.getByText('This also changes the TTL from 20s to 1h.').waitFor();

@@ -2,7 +2,7 @@
 // revisions after the other, from the newest backward.
 
 import { fromJson, fromText } from './bytes.js';
-import { isClaim } from './keys_lock_roles.js';
+import { ReleasedLocks, isClaim } from './keys_lock_roles.js';
 import { replay, withinHistory } from './keys_replay.js';
 import { deletionsRequest, readKeyAt, userOf } from './keys_requests.js';
 
@@ -63,6 +63,7 @@ export class DeletionSearch {
   /** @type {number | null} all later revisions have been searched; null before the first search */
   cursor = null;
   #span = SPAN_MIN;
+  #released = new ReleasedLocks();
   #prefixes;
   #anyKey;
   #signal;
@@ -119,7 +120,12 @@ export class DeletionSearch {
         include(deletion, removals);
       }, this.#signal);
     }
-    const deletions = [...found.values()].filter((deletion) => !isRoutine(deletion));
+    const deletions = [];
+    for (const deletion of found.values()) {
+      if (isRoutine(deletion)) continue;
+      const { count, keys, revision } = deletion;
+      if (count > 1 || !await this.#released.has(keys[0], revision, this.#signal)) deletions.push(deletion);
+    }
     return { since, deletions: deletions.sort((a, b) => b.revision - a.revision), changeCount };
   }
 }

@@ -5,7 +5,7 @@ import { h, notice, textField, update } from './dom.js';
 import { durationText, parseDuration } from './format.js';
 import { hasEtcdLease } from './keys_locks.js';
 import { parseKey } from './keys_names.js';
-import { hadEtcdLease, readKey } from './keys_requests.js';
+import { readKey, readLease } from './keys_requests.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
 /** @typedef {{ttl: string, owner: string}} Lifetime as it is typed; empty for none */
@@ -91,8 +91,7 @@ export class LifetimeInput {
   async askAboutLease(restored, stored, signal) {
     const { ttlMs, owner } = this.read();
     const mayEnd = ttlMs || owner || restored.ttlMs || restored.owner || (stored && hasEtcdLease(stored));
-    // The history may have dropped the value that the dialog still holds.
-    if (mayEnd || !await hadEtcdLease(restored, signal).catch(() => false)) return null;
+    if (mayEnd || await readLease(restored.key, restored.revision, signal) === 0) return null;
     return {
       headline: 'This value had an etcd lease, which Restore cannot attach.',
       text: 'Without a TTL, the key never expires. Undo, under Recent deletions, restores a key with its lease.',

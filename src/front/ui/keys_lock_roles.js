@@ -6,7 +6,7 @@ import { display, fromJson, fromText, toText, visible } from './bytes.js';
 import { h } from './dom.js';
 import { formatCount, formatTime } from './format.js';
 import { folderOf, idOf, isSame, keyLink, keyName } from './keys_names.js';
-import { listRequest, readKey, readRequest, resultsOf } from './keys_requests.js';
+import { listRequest, readKey, readLease, readRequest, resultsOf } from './keys_requests.js';
 import { covers } from './session.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -99,14 +99,34 @@ function isMarker(key) {
 }
 
 /**
- * Whether a key exists only while somebody holds a lock or waits for it.
- * @param {Listed} item from a watch, which shows leases
+ * Whether a key exists only while `consens lock` holds a lock or waits for it.
+ * @param {Listed} item
  */
-export function isClaim({ key = '', owner, lease }) {
+export function isClaim({ key = '', owner }) {
   const name = display(fromJson(key));
-  // Both numbers are rounded alike.
-  if (lease) return parseInt(LEASE_NAME.exec(name)?.[0].slice(1) ?? '', 16) === lease;
   return owner !== undefined && (MARKER_NAME.test(name) || SEAT_MARKER_NAME.test(name));
+}
+
+/** Recognizes the deleted keys of etcd's locks. A watch shows no leases, so it reads one key of each folder. */
+export class ReleasedLocks {
+  /** @type {Map<string, boolean>} by folder */
+  #isLock = new Map();
+
+  /**
+   * @param {Uint8Array} key
+   * @param {number} revision of its deletion
+   * @param {AbortSignal} signal
+   */
+  async has(key, revision, signal) {
+    const [end] = LEASE_NAME.exec(display(key)) ?? [];
+    if (!end) return false;
+    const folder = idOf(folderOf(key));
+    if (!this.#isLock.has(folder) && this.#isLock.size < PROBED_FOLDERS_MAX) {
+      const lease = await readLease(key, revision - 1, signal);
+      this.#isLock.set(folder, lease !== 0 && lease === parseInt(end.slice(1), 16));
+    }
+    return this.#isLock.get(folder) ?? false;
+  }
 }
 
 /** @param {Uint8Array} key */

@@ -30,7 +30,6 @@ import { durationText } from './format.js';
  * @property {number} [version]
  * @property {number} [ttl_ms]
  * @property {JsonBytes} [owner]
- * @property {number} [lease] of etcd's API
  * @property {Listed} [previous] the key before the change, if the watch asks for that
  * @property {JsonBytes} [user] who wrote or deleted it; userOf() makes it a string or null
  * @property {string} [reason] why the key was removed
@@ -167,9 +166,9 @@ export async function readNames(prefix, { after, limit, count }, signal) {
  * @param {Uint8Array | null} after
  * @returns {ApiRequest}
  */
-export function exportRequest(prefix, revision, after) {
+export function exportRequest(prefix, revision, after, limit = EXPORT_PAGE_KEYS) {
   /** @type {(string | [string, Uint8Array])[]} */
-  const options = [`limit=${EXPORT_PAGE_KEYS}`];
+  const options = [`limit=${limit}`];
   if (prefix.length > 0) options.push(['prefix', prefix]);
   if (revision > 0) options.push(`revision=${revision}`);
   if (after) options.push(['after', after]);
@@ -281,13 +280,19 @@ export async function readKeyAt(key, revision, signal) {
 }
 
 /**
- * No header names the lease of an earlier state.
- * @param {Item} item
+ * Only an export names the etcd lease of a key.
+ * @param {Uint8Array} key
+ * @param {number} revision at which it exists
  * @param {AbortSignal} signal
+ * @returns {Promise<number>} rounded; 0 for none, or if it cannot be read
  */
-export async function hadEtcdLease({ key, revision }, signal) {
-  const body = JSON.stringify({ key: toJson(key), revision });
-  return 'lease' in /** @type {Listed} */ (json(await send({ method: 'POST', path: '/-/json/get', body }, { signal })));
+export async function readLease(key, revision, signal) {
+  try {
+    const reply = await send(exportRequest(key, revision, null, 1), { signal });
+    return /** @type {{lease?: number}} */ (json(reply)).lease ?? 0;
+  } catch {
+    return 0;
+  }
 }
 
 /**
@@ -365,7 +370,7 @@ export function undoRequest(revision, prefix, { after, asOf, isConfirmed }) {
 }
 
 /**
- * Streams each change after `since`, with the TTL, the owner and the lease that the key had before.
+ * Streams each change after `since`, with the TTL and the owner that the key had before.
  * @param {Uint8Array} prefix
  * @param {number} since
  */
