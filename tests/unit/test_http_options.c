@@ -337,7 +337,7 @@ static void arguments_of_writes(void **state)
         {OP_PUT, "wait=61s", "wait must be a duration"},
         {OP_PUT, "owner=", "owner must be a string"},
         {OP_PUT, "keep=no", "keep must be given without a value"},
-        {OP_GET, "wach", "the options are recurse, touch, incr, watch, erase, timeout, "},
+        {OP_GET, "wach", "the options are recurse, touch, incr, watch, erase, waiters, "},
         {OP_PUT, "fence=a", "fence must be KEY=TOKEN"},
         {OP_PUT, "fence==1", "fence must be KEY=TOKEN"},
         {OP_PUT, "incr=1", "incr does not apply"},

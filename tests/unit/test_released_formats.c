@@ -8,6 +8,7 @@
  */
 #include "base/hex.h"
 #include "engine/kv/auth/accounts.h"
+#include "engine/kv/auth/token_commands.h"
 #include "engine/kv/records/load.h"
 #include "engine/kv/records/record.h"
 #include "engine/kv/records/save.h"
@@ -570,6 +571,22 @@ static void write_token_terms(void)
     buffer_fini(&uses);
 }
 
+/* The logged bytes contain the fingerprint, so they pin its formula. */
+static void write_conditional_change(void)
+{
+    struct cs_buffer change = {0};
+    const struct user *pay = kv_user_by_name(samples.kv, view_of_text("pay"));
+    user_pack_change(&change,
+                     &(struct user){.given = USER_QUOTA,
+                                    .quota_bytes = 8192,
+                                    .if_fingerprint = token_commands_fingerprint(pay)});
+    APPLY("token_set with a fingerprint", CS_UPDATED,
+          .op = {.number = OP_TOKEN_SET,
+                 .key = TEXT("pay"),
+                 .value = view_of_buffer(&change)});
+    buffer_fini(&change);
+}
+
 /* In a state of its own, whose records are few. */
 static void write_suspension(void)
 {
@@ -628,6 +645,7 @@ static int make_samples(void **state)
     print_numbers(LEVEL_6_STATUSES, CS_STATUS_COUNT, LEVEL_6_CAUSES, CAUSES);
     write_suspension();
     write_token_terms();
+    write_conditional_change();
     kv_destroy(&samples.kv);
     return 0;
 }

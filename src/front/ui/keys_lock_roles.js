@@ -20,7 +20,7 @@ import { covers } from './session.js';
  */
 
 /**
- * @typedef {object} Lock What a key means to a lock.
+ * @typedef {object} Lock A key's part in a lock.
  * @property {Role} role
  * @property {Child[]} headline
  * @property {string} [hint]

@@ -15,7 +15,7 @@ export { HeldLocks, hasEtcdLease } from './keys_lock_roles.js';
 const KEYS_SHOWN = 20;
 
 /**
- * What the deletion of a key does.
+ * The effect of deleting a key.
  * @type {Record<Role, string>}
  */
 const DELETIONS = {
@@ -30,7 +30,7 @@ const DELETIONS = {
 };
 
 /**
- * What a new value does, where that is more than a new value. A key keeps its fencing token, and so its holder.
+ * The further effect of a new value. A key keeps its fencing token, and so its holder.
  * @type {Partial<Record<Role, string>>}
  */
 const OVERWRITES = {

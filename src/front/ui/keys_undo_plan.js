@@ -11,7 +11,7 @@ import { covers } from './session.js';
 /** @typedef {import('./session.js').Rights} Rights */
 
 /**
- * @typedef {object} Step What the undo does with one key.
+ * @typedef {object} Step The undo's action for one key.
  * @property {'create' | 'update' | 'delete' | 'skip'} action
  * @property {Uint8Array} key
  * @property {string | null} reason why it is skipped

@@ -1,4 +1,4 @@
-// Who uses the page: the rights and the expiry of the credential.
+// The rights and the expiry of the user's credential.
 
 import { json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
