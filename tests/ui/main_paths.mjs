@@ -8,7 +8,7 @@ export const MAIN_PATHS = {
     'test_keys_find.mjs': ['a part matches anywhere'],
     'test_keys_history.mjs': ['it lists values and deletions'],
     'test_keys_prefix.mjs': ['an export has one revision', 'a deletion counts first'],
-    'test_keys_write.mjs': ['any key can be created', 'a conflict shows both values'],
+    'test_keys_write.mjs': ['a conflict shows both values'],
     'test_load.mjs': ['share a few connections'],
     'test_rig.mjs': ['the rig notices'],
 };
