@@ -93,6 +93,12 @@ static bool has_input(void *socket)
     return result != 0 || (events & ZMQ_POLLIN) != 0;
 }
 
+bool polled_has_input(struct polled_socket *socket)
+{
+    socket->may_hide_input = has_input(socket->handle);
+    return socket->may_hide_input;
+}
+
 static void ask(struct poll_set *set)
 {
     set->ready = set->asked;

@@ -33,6 +33,9 @@ static inline void polled_note_empty(struct polled_socket *socket)
     socket->may_hide_input = errno != EAGAIN;
 }
 
+/* Asks the socket now, which takes a system call. */
+bool polled_has_input(struct polled_socket *socket);
+
 // Enough for the engine: three routers, two connection monitors, ZAP, log, snapshots, passwords,
 // wake-up, and two for peers.
 enum { POLL_SET_MAX = 16 };

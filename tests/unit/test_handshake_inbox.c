@@ -110,6 +110,13 @@ static bool has_message(const struct world *world, long wait_ms)
     return zmq_poll(&item, 1, wait_ms) > 0;
 }
 
+static void review(struct world *world)
+{
+    struct polled_socket router = {.handle = world->router};
+    world->now_ms += INBOX_REVIEW_MS;
+    inbox_review(world->inbox, &router, world->now_ms);
+}
+
 /* Reads all messages, and lets the time between two reviews pass. */
 static void turn(struct world *world)
 {
@@ -123,9 +130,7 @@ static void turn(struct world *world)
         world->received_count++;
     }
     (void)zmq_msg_close(&message);
-    inbox_note_empty(world->inbox);
-    world->now_ms += INBOX_REVIEW_MS;
-    inbox_review(world->inbox, world->now_ms);
+    review(world);
 }
 
 #define UNTIL(condition, step)                                                           \
@@ -345,6 +350,24 @@ static void a_stalled_frame_keeps_only_what_has_arrived(void **state)
     assert_int_equal(held(world), 0);
 }
 
+/* The engine's turn may end with the last message, before any receive has failed. */
+static void a_broken_frame_is_released_without_a_further_message(void **state)
+{
+    struct world *world = *state;
+    int broken = start_client(world);
+    send_all(broken, BYTES("\0\x01m"));
+    send_header(broken, 0, SHARE_BYTES);
+    send_zeros(broken, SHARE_BYTES / 2);
+    UNTIL(held(world) > SHARE_BYTES, poll(NULL, 0, 1));
+    zmq_msg_t message;
+    (void)zmq_msg_init(&message);
+    assert_true(zmq_msg_recv(&message, world->router, 0) > 0);
+    assert_true(inbox_receive(world->inbox, world->router, &message));
+    (void)zmq_msg_close(&message);
+    reset_last(world);
+    UNTIL(held(world) == 0, review(world));
+}
+
 static void a_new_connection_does_not_inherit_a_charge(void **state)
 {
     struct world *world = *state;
@@ -449,6 +472,7 @@ int main(void)
         PLAIN(a_slow_large_message_arrives_while_there_is_room),
         PLAIN(a_frame_that_fills_the_inbox_delays_only_large_ones),
         PLAIN(a_stalled_frame_keeps_only_what_has_arrived),
+        PLAIN(a_broken_frame_is_released_without_a_further_message),
         PLAIN(a_new_connection_does_not_inherit_a_charge),
         PLAIN(a_replaced_connection_is_closed_when_its_client_leaves),
         PLAIN(a_large_handshake_is_refused),

@@ -502,7 +502,6 @@ static bool receive_message(struct router *router,
     router->sender = NULL;
     if (id_bytes < 0) {
         polled_note_empty(&router->socket);
-        inbox_note_empty(router->inbox);
         return false;
     }
     router->envelope.bytes = 0;

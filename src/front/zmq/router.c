@@ -171,7 +171,7 @@ void router_tick(struct router *router, uint64_t now_ms)
     clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);
     conn_monitor_close_dead(&router->monitor, now_ms);
     conn_monitor_shed(&router->monitor, now_ms);
-    inbox_review(router->inbox, now_ms);
+    inbox_review(router->inbox, &router->socket, now_ms);
     memory_count(MEMORY_TRANSFERS, &router->counted_bytes,
                  router->clients.load.response_bytes +
                      (router->inbox != NULL ? inbox_held_bytes(router->inbox) : 0));

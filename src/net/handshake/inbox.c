@@ -52,7 +52,6 @@ struct inbox {
     int highest;           // of its descriptors
     uint64_t progress;     // counts reads and pauses
     // The rest belongs to the ROUTER's thread.
-    bool is_empty;
     uint64_t received_count; // since the last review
     uint64_t review_at_ms;
     _Atomic uint64_t logged_ms;
@@ -134,8 +133,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
                                 .is_for_clients = settings->is_for_clients,
                                 .has_handover = settings->has_handover,
                                 .descriptor_max = settings->descriptor_max,
-                                .capacity_bytes = settings->capacity_bytes,
-                                .is_empty = true};
+                                .capacity_bytes = settings->capacity_bytes};
         LIST_INSERT_HEAD(&inboxes, inbox, links);
     }
     (void)pthread_mutex_unlock(&lock);
@@ -178,7 +176,6 @@ bool inbox_receive(struct inbox *inbox, void *socket, void *message)
         return bytes >= 0;
     }
     int descriptor = zmq_msg_get(message, ZMQ_SRCFD);
-    inbox->is_empty = false;
     inbox->received_count += zmq_msg_more(message) == 0;
     if (descriptor >= 0 && descriptor < INBOX_DESCRIPTORS &&
         atomic_load(&accounts[descriptor].inbox) == inbox) {
@@ -186,13 +183,6 @@ bool inbox_receive(struct inbox *inbox, void *socket, void *message)
         release(inbox, &accounts[descriptor].held, cost_of((uint64_t)bytes));
     }
     return true;
-}
-
-void inbox_note_empty(struct inbox *inbox)
-{
-    if (inbox != NULL) {
-        inbox->is_empty = true;
-    }
 }
 
 void inbox_note_connection(int descriptor)
@@ -304,14 +294,16 @@ static void review_account(struct inbox *inbox, int descriptor)
  * A ROUTER takes a message from each connection in turn. So a connection that has delivered none
  * between two reviews has no complete message.
  */
-void inbox_review(struct inbox *inbox, uint64_t now_ms)
+void inbox_review(struct inbox *inbox, struct polled_socket *router, uint64_t now_ms)
 {
     // The engine must not wait for an I/O thread; its next turn tries again.
     if (inbox == NULL || now_ms < inbox->review_at_ms ||
         pthread_mutex_trylock(&lock) != 0) {
         return;
     }
-    if (inbox->is_empty || inbox->received_count > 2 * (uint64_t)inbox->highest) {
+    if (atomic_load(&inbox->held) == 0 ||
+        inbox->received_count > 2 * (uint64_t)inbox->highest ||
+        !polled_has_input(router)) {
         inbox->review_at_ms = now_ms + INBOX_REVIEW_MS;
         for (int descriptor = 0; descriptor <= inbox->highest; descriptor++) {
             if (atomic_load(&accounts[descriptor].inbox) == inbox) {

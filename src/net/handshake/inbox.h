@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "base/poll_set.h"
 #include "config/address.h"
 
 enum {
@@ -63,8 +64,6 @@ bool inbox_prepare_context(void *zmq_context);
 
 /* zmq_msg_recv() without waiting, for each frame after a routing id. `inbox` may be NULL. */
 bool inbox_receive(struct inbox *inbox, void *socket, void *message);
-/* Call this when the ROUTER has no message. `inbox` may be NULL. */
-void inbox_note_empty(struct inbox *inbox);
 
 /*
  * CURVE hides which frames are heartbeats. So the inbox counts libzmq's replies to them: the bytes
@@ -74,7 +73,7 @@ void inbox_note_connection(int descriptor);
 void inbox_note_sent(int descriptor, uint64_t frame_bytes);
 
 /* Releases the bytes of closed connections, and closes stalled ones. Call it in every turn. */
-void inbox_review(struct inbox *inbox, uint64_t now_ms);
+void inbox_review(struct inbox *inbox, struct polled_socket *router, uint64_t now_ms);
 uint64_t inbox_held_bytes(const struct inbox *inbox);
 
 /*

@@ -319,7 +319,6 @@ bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
         }
     }
     polled_note_empty(&port->router);
-    inbox_note_empty(port->inbox);
     return false;
 }
 
@@ -447,7 +446,7 @@ static void follow_keys(struct peer_port *port, bool has_secure_peer)
 void peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
 {
     port->now_ms = now_ms;
-    inbox_review(port->inbox, now_ms);
+    inbox_review(port->inbox, &port->router, now_ms);
     if (port->settings.keys != NULL) {
         follow_keys(port, has_secure_peer);
     }
