@@ -262,6 +262,61 @@ static void many_lines_leave_together_and_few_at_once(void **state)
     }
 }
 
+static const struct copy *watch_five_times(uint32_t seat)
+{
+    const struct copy *copy = NULL;
+    for (int i = 0; i < 5; i++) {
+        copy = watch(seat, "k", &FROM_NOW_ON);
+        await_sync(copy);
+    }
+    return copy;
+}
+
+static void put_within_one_ms(uint32_t seat)
+{
+    const uint64_t ticket = nodes_put(nodes, seat, "k", "v");
+    nodes_flush(nodes, seat);
+    (void)nodes_await(nodes, ticket, 1);
+    forget_last_answer();
+}
+
+/* Returns the simulated time that these puts take, if each awaits its event. */
+static uint64_t put_and_await_events(const struct copy *copy, uint32_t count)
+{
+    const uint64_t began_ms = nodes->now_ms;
+    for (uint32_t i = 0; i < count; i++) {
+        const uint64_t items = copy->items;
+        put_within_one_ms(copy->seat);
+        for (int ms = 0; ms < PATIENCE_MS && copy->items == items; ms++) {
+            nodes_run(nodes, 1);
+        }
+    }
+    return nodes->now_ms - began_ms;
+}
+
+static void a_writer_that_awaits_its_events_meets_few_pauses(void **state)
+{
+    (void)state;
+    enum { PUTS = 200 }; // of 1 ms each, and 2 ms with a pause
+    const struct copy *copy = watch_five_times(nodes_run_until_led(nodes));
+    assert_in_range(put_and_await_events(copy, PUTS), PUTS, PUTS + PUTS / 20);
+}
+
+static void pauses_return_for_a_writer_that_does_not_wait(void **state)
+{
+    (void)state;
+    enum { SETTLING_MS = 130, LOAD_MS = 100 };
+    const struct copy *copy = watch_five_times(nodes_run_until_led(nodes));
+    uint32_t sendings = 0;
+    (void)put_and_await_events(copy, 200);
+    for (int ms = 0; ms < SETTLING_MS + LOAD_MS; ms++) {
+        const uint64_t before = copy->revision;
+        put_within_one_ms(copy->seat);
+        sendings += ms >= SETTLING_MS && copy->revision > before;
+    }
+    assert_int_equal(sendings, LOAD_MS / 2);
+}
+
 static void syncs_come_while_there_is_a_quorum(void **state)
 {
     (void)state;
@@ -610,6 +665,8 @@ int main(void)
         ON_NODES(a_key_that_went_is_told_with_the_reason),
         ON_NODES(all_changes_of_a_revision_come_in_one_line),
         ON_NODES(many_lines_leave_together_and_few_at_once),
+        ON_NODES(a_writer_that_awaits_its_events_meets_few_pauses),
+        ON_NODES(pauses_return_for_a_writer_that_does_not_wait),
         ON_NODES(syncs_come_while_there_is_a_quorum),
         ON_NODES(since_0_begins_with_the_whole_state),
         ON_NODES(a_client_goes_on_at_another_node),

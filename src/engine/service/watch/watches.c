@@ -20,8 +20,9 @@ enum {
     RESYNC_WORK_PER_MS = 1000, // takes a tenth of the time
     PERIOD_MS = 2,             // after PERIOD_WORK, events wait for the period's end
     PERIOD_WORK = 4 * WATCH_MESSAGE_WORK, // 2,000 messages a second
-    FEW_REVISIONS = 64,                   // a watcher that is no further behind keeps up
-    SYNC_MS = 1000,                       // between syncs while the revision rises
+    UNPAUSED_MAX_MS = 128,   // between pauses that batch nothing: they cost under 2 %
+    FEW_REVISIONS = 64,      // a watcher that is no further behind keeps up
+    SYNC_MS = 1000,          // between syncs while the revision rises
     ETCD_SYNC_MS = 5000,     // ... for etcd's API, as its progress notifications
     QUIET_SYNC_MS = 15000,   // ... and while it does not
     SLOW_MS = 10,            // between checks of clients with too many unread messages
@@ -68,6 +69,7 @@ void watches_note_change(struct watches *watches, const struct kv_change *change
         uint64_t *last = subscription_list_number(list);
         *last = chains_add(&watches->chains, *last, change->position);
         wake(watches, list, change->position, change->revision - 1);
+        watches->has_news = true;
     }
 }
 
@@ -505,6 +507,24 @@ static void serve_all(struct watches *watches, const struct watcher_queue *queue
 }
 
 /*
+ * A pause saves work only if it gathers the changes of several turns. If it ends with those of one,
+ * and no write is in flight, the writer probably awaits its events. Pauses then become rarer.
+ */
+static void judge_pause(struct watches *watches)
+{
+    const struct replica *replica = watches->replica;
+    if (watches->held_turns == 1 && !watches->has_news &&
+        replica_view(replica)->length == replica_applied(replica)) {
+        watches->unpaused_ms =
+            smaller(larger(2 * watches->unpaused_ms, PERIOD_MS), UNPAUSED_MAX_MS);
+        watches->may_pause_ms = replica_now_ms(replica) + watches->unpaused_ms;
+    } else if (watches->held_turns + watches->has_news > 1) {
+        watches->unpaused_ms = 0;
+    }
+    watches->held_turns = 0;
+}
+
+/*
  * A message that is sent alone costs a system call and several wake-ups, which doubles request
  * latency. A node with many messages therefore sends them in one batch per period.
  */
@@ -521,7 +541,8 @@ static void serve_due(struct watches *watches)
         serve_all(watches, &watches->due);
     } while (watches->work > 0 && wake_idle(watches));
     watches->period_work += TURN_WORK - watches->work;
-    if (watches->period_work >= PERIOD_WORK && watches->work > 0) {
+    if (watches->period_work >= PERIOD_WORK && watches->work > 0 &&
+        replica_now_ms(watches->replica) >= watches->may_pause_ms) {
         watches->serve_ms = watches->period_end_ms;
     }
 }
@@ -534,8 +555,12 @@ void watches_flush(struct watches *watches)
     maybe_note_jump(watches);
     check_slow(watches);
     if (replica_now_ms(watches->replica) >= watches->serve_ms) {
+        judge_pause(watches);
         serve_due(watches);
+    } else {
+        watches->held_turns += watches->has_news;
     }
+    watches->has_news = false;
     watches->work = count_resync_work(watches);
     serve_all(watches, &watches->resyncing);
     watches->resync_work = watches->work;

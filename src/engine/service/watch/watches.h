@@ -115,6 +115,10 @@ struct watches {
     uint64_t period_end_ms;
     int64_t period_work;      // spent on due watchers in this period
     uint64_t serve_ms;        // due watchers wait until then
+    bool has_news;            // a watched key has changed in this turn
+    uint32_t held_turns;      // that had news during this pause
+    uint64_t unpaused_ms;     // after the last pause, if that has batched nothing
+    uint64_t may_pause_ms;    // the end of that time
     struct cs_buffer item;    // scratch: a previous item
     struct cs_buffer message; // scratch: items
     uint32_t message_items;
