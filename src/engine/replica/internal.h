@@ -425,6 +425,7 @@ void reports_set_disk(struct replica *replica, uint64_t bytes_max);
 void reports_forget(struct replica *replica, uint32_t member);
 /* True if the state exceeds this node's limit. With a vote, it stops the state from growing. */
 bool reports_is_too_small(const struct replica *replica);
+uint64_t reports_least_limit(const struct replica *replica);
 void reports_receive(struct replica *replica, const struct wire_report *report);
 /* Sends a report if one is due. */
 void reports_flush(struct replica *replica);

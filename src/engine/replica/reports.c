@@ -219,6 +219,16 @@ static uint32_t find_limiting(const struct replica *replica)
                             confined);
 }
 
+/* At most the limit of replica_state_limit(), and cheap enough for each write. */
+uint64_t reports_least_limit(const struct replica *replica)
+{
+    uint64_t least = UINT64_MAX;
+    for (uint32_t rest = replica->view.voters; rest != 0; rest &= rest - 1) {
+        least = smaller(least, replica->reports.limits[__builtin_ctz(rest)].bytes_max);
+    }
+    return least;
+}
+
 struct state_limit replica_state_limit(const struct replica *replica)
 {
     const struct state_limit *limits = replica->reports.limits;
@@ -229,7 +239,6 @@ struct state_limit replica_state_limit(const struct replica *replica)
         smallest = limits[own];
         smallest.member_index = own;
     }
-    // Every write asks, so the loop ends at the last voter.
     for (uint32_t member = 0; voters >> member != 0; member++) {
         bool is_heard = (replica->view.heard_mask >> member & 1u) != 0;
         // Otherwise the state could outgrow a volume while its node restarts (S10).

@@ -31,9 +31,12 @@ const struct store_shares *replica_shares(const struct replica *replica)
 }
 
 /* A quota is for keys and leases: a team that has used it up can still replace its child tokens. */
-static uint64_t
-find_quota(const struct kv *kv, const struct command *command, struct cs_view team)
+static uint64_t find_quota(const struct kv *kv, const struct command *command)
 {
+    if (command->user == 0) {
+        return 0; // root and strangers have none
+    }
+    const struct cs_view team = kv_team_of(kv, command);
     const struct user *user = team.bytes > 0 ? kv_user_by_name(kv, team) : NULL;
     const uint32_t right = op_row_of(command->op.number)->right;
     const bool is_counted = right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
@@ -49,10 +52,8 @@ static struct estimate estimate_growth(const struct replica *replica,
                                        const struct command *command)
 {
     const struct kv *kv = replica->kv;
-    const struct cs_view team = kv_team_of(kv, command);
-    const uint64_t quota_bytes = find_quota(kv, command, team);
-    const uint64_t start =
-        store_shares_reserve_start(replica_state_limit(replica).bytes_max);
+    const uint64_t quota_bytes = find_quota(kv, command);
+    const uint64_t start = store_shares_reserve_start(reports_least_limit(replica));
     const uint64_t bytes_max = kv_growth_max(
         1 + command->branches.bytes / STORING_BYTES_MIN,
         command->op.key.bytes + command->op.value.bytes + command->branches.bytes);
@@ -60,7 +61,8 @@ static struct estimate estimate_growth(const struct replica *replica,
                                 minus(start, kv_bytes(kv)) / 2) {
         return (struct estimate){.bytes = bytes_max, .is_rough = true};
     }
-    return (struct estimate){kv_growth(kv, command), false, team, quota_bytes};
+    return (struct estimate){kv_growth(kv, command), false, kv_team_of(kv, command),
+                             quota_bytes};
 }
 
 struct write_item *write_quota_new_item(struct replica *replica,
