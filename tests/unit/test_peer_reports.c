@@ -403,6 +403,8 @@ static void a_write_before_an_outage_is_not_dated_to_its_end(void **state)
     start(3);
     const uint64_t written_s = wall_us_of(0) / 1000000;
     rig.starved = 1;
+    // The leader reports a decision late only if its entry closely follows another (A6).
+    (void)nodes_await(rig.nodes, nodes_delete(rig.nodes, 2, "missing"), 1000);
     const uint64_t ticket = nodes_put(rig.nodes, 2, "k", "v");
     assert_int_equal(nodes_await(rig.nodes, ticket, 1000)->reply.result.status,
                      CS_CREATED);

@@ -255,12 +255,24 @@ static bool is_unreported(const struct paxos_core *core, const struct peer *peer
            peer->decided_told < core->log.decided;
 }
 
+/* True if the last decided entry has come after a longer pause than the delay of a report. */
+static bool is_sparse(const struct paxos_core *core)
+{
+    const struct slot_log *log = &core->log;
+    return log->decided > log->base &&
+           log_time_at(log, log->decided) >
+               log_time_at(log, log->decided - 1) + core->settings.tell_ms;
+}
+
+/* The delay saves a message if further entries follow, which is unlikely after a pause (A6). */
 uint64_t leader_report_ms(const struct paxos_core *core, uint32_t member)
 {
     const struct peer *peer = &core->peers[member];
     uint64_t delay_ms = core->settings.tell_ms;
-    return is_unreported(core, peer) && delay_ms > 0 ? peer->sent_ms + delay_ms
-                                                     : UINT64_MAX;
+    if (!is_unreported(core, peer) || delay_ms == 0) {
+        return UINT64_MAX;
+    }
+    return peer->sent_ms + (is_sparse(core) ? 0 : delay_ms);
 }
 
 void leader_pump(struct paxos_core *core)
