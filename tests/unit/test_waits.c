@@ -422,6 +422,65 @@ static void clients_of_each_node_get_the_lock(void **state)
     }
 }
 
+/* Returns how many of 12 releases, each after `hold_ms`, pass the lock on within 1 ms. */
+static uint32_t count_prompt_handovers(uint32_t seat, uint64_t hold_ms)
+{
+    uint32_t count = 0;
+    for (int i = 0; i < 12; i++) {
+        uint64_t ticket = lock(seat, "");
+        nodes_run(nodes, hold_ms);
+        (void)nodes_await(nodes, nodes_delete(nodes, seat, "lock"), 1000);
+        count += nodes_answer_to(nodes, ticket) != NULL;
+        assert_int_equal(nodes_await(nodes, ticket, 1000)->reply.result.status,
+                         CS_CREATED);
+    }
+    return count;
+}
+
+static void a_busy_lock_without_rivals_is_passed_on_at_once(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    set("lock", "");
+    assert_int_equal(count_prompt_handovers(leader, 10), 12);
+}
+
+static void a_node_yields_after_a_long_hold_even_without_known_rivals(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    set("lock", "");
+    assert_in_range(count_prompt_handovers(leader, 110), 1, 8);
+}
+
+static void a_rival_that_was_forgotten_gets_a_busy_lock(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    set("lock", "");
+    uint64_t rival = lock_within((leader + 1) % 3, "", 60000);
+    nodes_run(nodes, 11000);
+    for (int i = 0; i < 20 && nodes_answer_to(nodes, rival) == NULL; i++) {
+        (void)lock(leader, "");
+        nodes_run(nodes, 10);
+        (void)nodes_delete(nodes, leader, "lock");
+        nodes_run(nodes, 10);
+    }
+    assert_int_equal(nodes_status_of(nodes, rival), CS_CREATED);
+}
+
+static void only_a_change_that_follows_another_is_reported_late(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    const struct kv *kv = replica_state(nodes->node[(leader + 1) % 3].replica);
+    nodes_run(nodes, 500);
+    (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 1000);
+    assert_int_equal(kv_revision(kv), 1);
+    (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 1000);
+    assert_int_equal(kv_revision(kv), 1);
+}
+
 static void followers_learn_of_a_change_within_milliseconds(void **state)
 {
     (void)state;
@@ -518,6 +577,10 @@ int main(void)
         ON_NODES(an_untried_write_is_refused_by_the_log_only),
         ON_NODES(a_new_write_that_can_be_done_passes_those_that_cannot),
         ON_NODES(clients_of_each_node_get_the_lock),
+        ON_NODES(a_busy_lock_without_rivals_is_passed_on_at_once),
+        ON_NODES(a_node_yields_after_a_long_hold_even_without_known_rivals),
+        ON_NODES(a_rival_that_was_forgotten_gets_a_busy_lock),
+        ON_NODES(only_a_change_that_follows_another_is_reported_late),
         ON_NODES(followers_learn_of_a_change_within_milliseconds),
         ON_NODES(a_retry_gets_a_kept_refusal_at_once),
         ON_NODES(one_change_serves_all_that_it_can),

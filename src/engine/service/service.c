@@ -93,6 +93,9 @@ static void command_applied(void *context,
         log_deletion(service, command, response, request_id);
     }
     if (request_id == 0) {
+        if (response->result.status == CS_PRECONDITION) {
+            long_polls_note_rival(&service->polls);
+        }
         return; // another node responds
     }
     if (service->responder.charges.orphans.bytes > 0) {

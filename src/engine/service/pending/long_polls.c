@@ -4,7 +4,11 @@
 #include "base/extremes.h"
 #include "engine/service/members/member_set.h"
 
-enum { YIELD_MS = 5 }; // enough for a follower to learn a decision (A6) and forward
+enum {
+    YIELD_MS = 5,   // enough for a follower to learn a decision (A6) and forward
+    BRIEF_MS = 100, // beside a longer hold, a yield costs nothing
+    RIVAL_MS = 100 * BRIEF_MS, // after another node's failed write
+};
 
 void long_polls_init(struct long_polls *polls,
                      const struct replica *replica,
@@ -76,6 +80,21 @@ void long_polls_wake_queue(struct long_polls *polls, struct queue *queue)
 }
 
 /*
+ * A node with waiters tries whenever it is picked, and loses to one that does not yield. So many
+ * brief holds without such a failure show that there is nobody to yield to.
+ */
+static bool is_unrivalled(const struct long_polls *polls, const struct queue *queue)
+{
+    uint64_t now_ms = replica_now_ms(polls->replica);
+    return now_ms < queue->changed_ms + BRIEF_MS && now_ms >= polls->rival_until_ms;
+}
+
+void long_polls_note_rival(struct long_polls *polls)
+{
+    polls->rival_until_ms = replica_now_ms(polls->replica) + RIVAL_MS;
+}
+
+/*
  * Picks the node that tries first. It hashes the revision, because the revisions that release a
  * lock may rise in steps of the node count.
  */
@@ -84,8 +103,9 @@ static void plan_yield(const struct long_polls *polls, struct queue *queue)
     uint32_t own = 1u << replica_settings_of(polls->replica)->core.member_index;
     uint32_t members = replica_view(polls->replica)->members | own;
     uint64_t revision = kv_revision(replica_state(polls->replica));
-    if (digest_words(&revision, 1).low % mask_count(members) ==
-        mask_count(members & (own - 1))) {
+    if (is_unrivalled(polls, queue) ||
+        digest_words(&revision, 1).low % mask_count(members) ==
+            mask_count(members & (own - 1))) {
         queue->yield_until_ms = 0;
     } else if (queue->yield_until_ms == 0) {
         queue->yield_until_ms = replica_now_ms(polls->replica) + YIELD_MS;
@@ -99,6 +119,7 @@ void long_polls_note_change(struct long_polls *polls, struct cs_view key)
     while ((list = subscriptions_find(&polls->queues.keys, key, &length)) != NULL) {
         struct queue *queue = TAILQ_FIRST(list)->owner;
         plan_yield(polls, queue);
+        queue->changed_ms = replica_now_ms(polls->replica);
         queue_note_change(queue);
         long_polls_wake_queue(polls, queue);
     }
@@ -156,7 +177,10 @@ void long_polls_hold_write(struct long_polls *polls,
     leave(polls, waiter);
     pass_turn(polls, waiter);
     hold(polls, waiter);
-    queues_add(&polls->queues, waiter, obstacle);
+    struct queue *queue = queues_add(&polls->queues, waiter, obstacle);
+    if (queue->changed_ms == 0) {
+        queue->changed_ms = replica_now_ms(polls->replica);
+    }
     if (idempotency_key.bytes > 0) {
         struct own_key storage;
         waiter->idempotency_key.owner = waiter;

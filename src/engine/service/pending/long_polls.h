@@ -23,6 +23,7 @@ struct long_polls {
     struct waiter_list woken;              // reads, and retries whose response is stored
     struct queue_list due;                 // to be served at the end of the turn
     struct queue_list yielding;            // letting other nodes try first
+    uint64_t rival_until_ms;               // other nodes may have waiters until then
 };
 
 void long_polls_init(struct long_polls *polls,
@@ -54,6 +55,8 @@ static inline bool long_polls_has_held(const struct long_polls *polls)
 }
 
 void long_polls_note_change(struct long_polls *polls, struct cs_view key);
+/* Call when the condition of another node's write has failed: that write may now wait there. */
+void long_polls_note_rival(struct long_polls *polls);
 /*
  * Call after each command with an idempotency key. Wakes its held retries, wherever they are
  * queued, so that they get its stored response (K5).

@@ -140,9 +140,9 @@ static struct group *make_group(struct queues *queues, const struct kv_obstacle 
     return group;
 }
 
-void queues_add(struct queues *queues,
-                struct waiter *waiter,
-                const struct kv_obstacle *obstacle)
+struct queue *queues_add(struct queues *queues,
+                         struct waiter *waiter,
+                         const struct kv_obstacle *obstacle)
 {
     struct group *group = subscriptions_oldest(
         &queues->groups, view_of(&obstacle->digest, sizeof obstacle->digest), false);
@@ -158,6 +158,7 @@ void queues_add(struct queues *queues,
     const struct waiter *duplicate = RB_INSERT(group_writes, &group->writes, waiter);
     CHECK(duplicate == NULL);
     attach(group);
+    return group->queue;
 }
 
 void queues_remove(struct queues *queues, struct waiter *waiter)

@@ -28,6 +28,7 @@ struct queue {
     TAILQ_HEAD(, waiter) writes;  // of all groups, for waiter_report.h
     uint32_t write_count;
     bool is_changed;         // blocked groups may be satisfied
+    uint64_t changed_ms;     // of its key, or the arrival of its first write
     uint64_t yield_until_ms; // other nodes try first until then; 0: not yielding
     struct queue_list *list; // NULL: idle
     TAILQ_ENTRY(queue) links;
@@ -48,10 +49,10 @@ void queues_fini(struct queues *queues);
 /* The queue of this key or prefix; NULL: no write waits for it. */
 struct queue *
 queues_find(const struct queues *queues, struct cs_view key, bool is_prefix);
-/* Adds the write at its `place`. Copies the obstacle. */
-void queues_add(struct queues *queues,
-                struct waiter *waiter,
-                const struct kv_obstacle *obstacle);
+/* Adds the write at its `place`. Copies the obstacle. Returns the write's queue. */
+struct queue *queues_add(struct queues *queues,
+                         struct waiter *waiter,
+                         const struct kv_obstacle *obstacle);
 /* Does nothing if the write is in no queue. A queue is freed with its last write. */
 void queues_remove(struct queues *queues, struct waiter *waiter);
 
