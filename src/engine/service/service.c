@@ -5,6 +5,7 @@
 #include "base/extremes.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/store/authors.h"
+#include "engine/service/members/member_set.h"
 #include "engine/service/reports/health.h"
 #include "engine/service/state.h"
 #include "engine/service/token_uses.h"
@@ -612,8 +613,12 @@ void service_stop(struct service *service, uint64_t now_ms)
 bool service_is_drained(const struct service *service)
 {
     const struct replica *replica = service->replica;
-    uint32_t own_mask = 1u << replica_settings_of(replica)->core.member_index;
-    bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
+    const struct paxos_view *view = replica_view(replica);
+    bool is_alone = true; // a peer that has stopped still counts as heard for some rounds
+    MEMBER_SET_FOREACH(member, view->heard_mask & view->peers)
+    {
+        is_alone &= !paxos_member_of(replica_core(replica), member).is_answering;
+    }
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
            service->responder.audited.first == NULL &&
            postponed_next(&service->postponed, NULL) == NULL &&
