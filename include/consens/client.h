@@ -152,8 +152,8 @@ enum {
     CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests and watches per client
     CONSENS_IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024, // of their keys and values
     CONSENS_SESSION_WRITES_MAX = 16,                // in flight per session
-    CONSENS_SESSIONS = 16,           // that a client opens at most, by default
-    CONSENS_SESSIONS_MAX = 64,       // with consens_client_set_sessions()
+    CONSENS_SESSIONS = 16,           // that a client may always open, by default
+    CONSENS_SESSIONS_MAX = 64,       // see consens_client_set_sessions()
     CONSENS_WAIT_MAX_MS = 60 * 1000, // of a blocking request
     CONSENS_ONCE_BYTES_MAX = 128,    // of an idempotency key
     CONSENS_LIST_MAX = 10 * 1000,    // keys per response; the default is 1000
@@ -634,7 +634,8 @@ CONSENS_API void consens_client_set_discovery(consens_client_t *client, bool is_
 
 /* Lets the client open up to `count` sessions, 1 to CONSENS_SESSIONS_MAX; another number counts as
  * the nearest of these. Open sessions stay. More sessions speed up a client that has over 256 puts
- * and deletes in flight, but a cluster keeps only 16,384 and then evicts old ones. */
+ * and deletes in flight, but a cluster keeps only 16,384 and then evicts old ones. Without this
+ * call, a client goes beyond CONSENS_SESSIONS only while the cluster has at most half as many. */
 CONSENS_API void consens_client_set_sessions(consens_client_t *client, uint32_t count);
 
 /* Destroys the client and sets the pointer to NULL. Completes unfinished requests with

@@ -150,13 +150,23 @@ void calls_lose_link(struct calls *calls, uint32_t link, uint64_t now_ms)
     calls->must_scan = true;
 }
 
+/* By default, busy clients take only the spare half of the cluster's table for more speed (X3). */
+static uint32_t count_allowed_sessions(const struct calls *calls)
+{
+    const uint32_t chosen = atomic_load(&calls->client->sessions_max);
+    if (chosen != 0) {
+        return chosen;
+    }
+    return calls->has_spare_sessions ? CONSENS_SESSIONS_MAX : CONSENS_SESSIONS;
+}
+
 /* A client with more writes than its sessions can number opens another session. */
 static void
 want_session(struct calls *calls, const struct consens_future *future, uint64_t now_ms)
 {
     uint32_t count = calls->tries.session_count;
     uint64_t failover_ms = failover_ms_of(calls, future);
-    if (count >= atomic_load(&calls->client->sessions_max) ||
+    if (count >= count_allowed_sessions(calls) ||
         (count > 0 && now_ms < calls->growth_ms)) {
         return;
     }
@@ -505,6 +515,7 @@ static struct consens_future *match_only(struct calls *calls, uint32_t link)
 static void complete_with_session(struct calls *calls, const struct response *response)
 {
     tries_add_session(&calls->tries, response->session);
+    calls->has_spare_sessions = response->has_spare;
     calls->growth_ms = 0;
     outcome_fini(&calls->session_refusal);
     complete_silently(calls, calls->opener);

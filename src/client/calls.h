@@ -26,6 +26,7 @@ struct calls {
     struct try_batch batches[BATCH_KINDS];   // empty between scans
     bool reads_large_values;
     bool has_result;             // a caller has got one from the store
+    bool has_spare_sessions;     // the cluster had, when it opened the last one
     uint64_t growth_ms;          // no further session is opened before this time
     uint64_t opener_failover_ms; // the smallest failover time of the writes that wait for
                                  // a session; 0: the last scan found none

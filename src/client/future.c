@@ -44,7 +44,6 @@ struct consens_client *client_alloc(void)
     STAILQ_INIT(&client->submitted);
     TAILQ_INIT(&client->callbacks);
     atomic_init(&client->reference_count, 1);
-    atomic_init(&client->sessions_max, CONSENS_SESSIONS);
     return client;
 }
 

@@ -33,7 +33,7 @@ struct consens_client {
     _Atomic uint64_t reference_count; // one for the caller's handle, one for each future
     atomic_bool discovers;            // consens_client_set_discovery()
     atomic_bool is_bound;             // client_bind()
-    _Atomic uint32_t sessions_max;    // consens_client_set_sessions()
+    _Atomic uint32_t sessions_max;    // consens_client_set_sessions(); 0: not called
     pthread_mutex_t lock;
     // Guarded by lock:
     struct future_list submitted;

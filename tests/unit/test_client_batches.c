@@ -214,29 +214,47 @@ static void a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together(void
     destroy_futures();
 }
 
-static void expect_sessions(struct client_hand *hand, uint32_t wanted, uint64_t count)
+/* The first `spare_count` of them are reported as spare. */
+static void
+expect_sessions(struct client_hand *hand, uint64_t spare_count, uint64_t count)
 {
-    consens_client_set_sessions(hand->client, wanted);
     for (int i = 0; i < CONSENS_IN_FLIGHT_MAX; i++) {
         queue(hand, consens_request_put("k", 1, "v", 1));
     }
     client_hand_pass(hand, 0);
     for (uint64_t id = 1; id <= count; id++) {
-        open_session(hand, 0, id);
+        client_hand_answer(hand, 0,
+                           &(struct response){.id = expect(hand, 0, OP_SESSION, 1).ticket,
+                                              .session = id,
+                                              .has_spare = id <= spare_count});
         (void)expect(hand, 0, OP_PUT, CONSENS_SESSION_WRITES_MAX);
     }
     assert_true(client_hand_is_quiet(hand, 0));
     destroy_futures();
 }
 
-static void a_client_may_be_given_a_session_for_all_its_calls(void **state)
+static void spare_sessions_number_all_calls(void **state)
 {
-    expect_sessions(*state, UINT32_MAX, CONSENS_SESSIONS_MAX);
+    expect_sessions(*state, UINT64_MAX, CONSENS_SESSIONS_MAX);
 }
 
-static void a_client_has_at_least_one_session(void **state)
+static void a_client_stops_at_the_first_session_that_is_not_spare(void **state)
 {
-    expect_sessions(*state, 0, 1);
+    expect_sessions(*state, CONSENS_SESSIONS + 3, CONSENS_SESSIONS + 4);
+}
+
+static void a_client_may_be_given_a_session_for_all_its_calls(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_client_set_sessions(hand->client, UINT32_MAX);
+    expect_sessions(hand, 0, CONSENS_SESSIONS_MAX);
+}
+
+static void a_given_limit_is_at_least_one_and_holds_for_spare_sessions(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_client_set_sessions(hand->client, 0);
+    expect_sessions(hand, UINT64_MAX, 1);
 }
 
 /* Returns the repetition. */
@@ -291,7 +309,9 @@ int main(void)
         CLIENT_HAND_TEST(a_rejected_batch_is_retried_once_it_is_known_which),
         CLIENT_HAND_TEST(a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together),
         CLIENT_HAND_TEST(a_client_may_be_given_a_session_for_all_its_calls),
-        CLIENT_HAND_TEST(a_client_has_at_least_one_session),
+        CLIENT_HAND_TEST(a_given_limit_is_at_least_one_and_holds_for_spare_sessions),
+        CLIENT_HAND_TEST(spare_sessions_number_all_calls),
+        CLIENT_HAND_TEST(a_client_stops_at_the_first_session_that_is_not_spare),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* A session ID is valid only in its cluster (X7). */
+/* A session ID is valid only in its cluster (X7), which says whether it has room for more (X3). */
+#include "base/limits.h"
 #include "engine/replica/origin.h"
 #include "unit/support/nodes.h"
 
@@ -6,6 +7,8 @@
 #include <stdarg.h>
 
 #include <cmocka.h>
+
+enum { SESSIONS_PER_SLOT = 32 };
 
 static struct paxos_id empty_cluster(uint64_t chance)
 {
@@ -93,6 +96,30 @@ static void a_cluster_of_an_earlier_release_keeps_its_ids(void **state)
     nodes_free(&nodes);
 }
 
+static void only_half_of_the_sessions_are_spare(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new(1);
+    const uint32_t leader = nodes_run_until_led(nodes);
+    const struct command open = {.op.number = OP_SESSION};
+    for (uint32_t count = 1; count <= LIMIT_SESSIONS / 2; count++) {
+        if (count % SESSIONS_PER_SLOT != 0) {
+            nodes_request(nodes, leader,
+                          &(struct request){.ticket = ++nodes->last_ticket,
+                                            .command = open,
+                                            .timeout_ms = 5000});
+            continue;
+        }
+        assert_true(submit(nodes, leader, open).has_spare);
+        while (nodes->answer_count > 0) {
+            buffer_fini(&nodes->answers[--nodes->answer_count].value);
+        }
+    }
+    const struct response response = submit(nodes, leader, open);
+    assert_true(response.session != 0 && !response.has_spare);
+    nodes_free(&nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -100,6 +127,7 @@ int main(void)
         cmocka_unit_test(a_new_cluster_knows_no_session_of_another),
         cmocka_unit_test(a_node_without_a_cluster_queues_no_write_of_a_session),
         cmocka_unit_test(a_cluster_of_an_earlier_release_keeps_its_ids),
+        cmocka_unit_test(only_half_of_the_sessions_are_spare),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -78,6 +78,7 @@ struct response {
     uint64_t time_s;      // of a key at a named revision: `time` in protocol.md
     uint64_t work;        // that it took (base/work.h); not sent
     uint64_t session;     // the session that was opened
+    bool has_spare;       // likewise: the cluster has room for many more sessions (X3)
     bool is_replay;       // a retried write: this is its first response
     bool is_gone;         // likewise, and the lock that it acquired no longer exists (K5)
     const struct write_effect *effect; // not sent; NULL: nothing ran on this node

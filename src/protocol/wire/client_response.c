@@ -394,6 +394,9 @@ static void put_info(struct cs_buffer *out, const struct response *response)
     if (response->session != 0) {
         writer_put_number(&map, "session", response->session);
     }
+    if (response->has_spare) {
+        writer_put_true(&map, "spare");
+    }
     if (response->is_replay) {
         writer_put_true(&map, "replay");
     }
@@ -570,6 +573,8 @@ static void take_info(struct reader *reader, struct response *out)
         out->is_retryable = reader_take_bool(reader);
     } else if (view_is_text(key, "replay")) {
         out->is_replay = reader_take_bool(reader);
+    } else if (view_is_text(key, "spare")) {
+        out->has_spare = reader_take_bool(reader);
     } else if (view_is_text(key, "gone")) {
         out->is_gone = reader_take_bool(reader);
     } else if (view_is_text(key, "more")) {

@@ -375,6 +375,9 @@ void write_path_finish(struct write_path *writes,
     } else if (waiter->operation == OP_SESSION) {
         response->session =
             origin_translate_session(cluster_id_of(writes), response->session);
+        response->has_spare =
+            response->session != 0 &&
+            kv_session_count(replica_state(writes->replica)) <= LIMIT_SESSIONS / 2;
     } else {
         complete_single(response);
     }
