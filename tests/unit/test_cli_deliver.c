@@ -344,8 +344,8 @@ static void a_replaced_version_stays_for_its_readers(void **state)
 static void a_large_tree_has_few_versions_and_longer_pauses(void **state)
 {
     (void)state;
+    const uint64_t began_ms = clock_now_ms();
     for (int round = 0; round < TARGET_DIR_OLD_MIN + 3; round++) {
-        uint64_t began_ms = clock_now_ms();
         char name[16];
         (void)snprintf(name, sizeof name, "a=%d", round);
         set_keys(name);
@@ -354,9 +354,36 @@ static void a_large_tree_has_few_versions_and_longer_pauses(void **state)
             add_bytes(view_of_text(name), letters(VARIABLE_BYTES_MAX), 5);
         }
         assert_true(update());
-        assert_true(dir.next_ms >= began_ms + TARGET_DIR_KEEP_MS / TARGET_DIR_OLD_MIN);
+        if (round == 0) {
+            assert_true(dir.next_ms <= clock_now_ms());
+        } else if (round == TARGET_DIR_OLD_MIN - 1) {
+            assert_true(dir.next_ms >= began_ms + TARGET_DIR_KEEP_MS);
+        }
     }
     run("test ! -e up/d/..v2 && test -e up/d/..v6");
+}
+
+static void a_few_changes_do_not_wait_but_versions_keep_their_time(void **state)
+{
+    (void)state;
+    const uint64_t began_ms = clock_now_ms();
+    for (int round = 1; round <= TARGET_DIR_OLD_MAX; round++) {
+        assert_true(deliver(round % 2 == 0 ? "a=1" : "a=2"));
+        assert_true(round > TARGET_DIR_OLD_MAX / 4 || dir.next_ms <= clock_now_ms());
+    }
+    assert_true(dir.next_ms >= began_ms + TARGET_DIR_KEEP_MS);
+}
+
+static void a_pause_earns_no_more_than_the_credit(void **state)
+{
+    (void)state;
+    struct pace pace = {0};
+    for (uint64_t now_ms = 1000; now_ms < 100000; now_ms *= 10) {
+        assert_true(pace_charge(&pace, now_ms, 100, 200) <= now_ms);
+        assert_true(pace_charge(&pace, now_ms, 100, 200) <= now_ms);
+        assert_int_equal(pace_charge(&pace, now_ms, 100, 200), now_ms + 100);
+        assert_int_equal(pace_charge(&pace, now_ms + 100, 100, 200), now_ms + 200);
+    }
 }
 
 static void modes_follow_the_option_without_a_reload(void **state)
@@ -440,6 +467,8 @@ int main(void)
         TEST(only_a_missing_or_empty_directory_is_taken),
         TEST(a_replaced_version_stays_for_its_readers),
         TEST(a_large_tree_has_few_versions_and_longer_pauses),
+        TEST(a_few_changes_do_not_wait_but_versions_keep_their_time),
+        TEST(a_pause_earns_no_more_than_the_credit),
         TEST(modes_follow_the_option_without_a_reload),
         TEST(a_directory_keeps_the_mode_that_it_was_given),
         TEST(keys_that_cannot_be_variables_are_skipped),

@@ -18,7 +18,9 @@
 #include <sys/stat.h>
 
 enum {
-    PAUSE_MIN_MS = 100, // between two listings, so that a burst of changes is coalesced
+    PAUSE_MIN_MS =
+        100,         // between the listings of a busy prefix, which coalesces its changes
+    CREDIT_MS = 400, // a quiet prefix is listed four times before the first pause
     PAUSE_MAX_MS = 5000,
     REFRESH_MIN_MS = 5000,
     REFRESH_MAX_MS = 60 * 1000,
@@ -139,8 +141,10 @@ static void accept_listing(struct mirror *mirror)
             mirror->refresh_ms = smaller(mirror->refresh_ms, mirror->give_up_ms);
         }
         // Constant changes keep the node busy for at most half of the time.
+        uint64_t took_ms = now_ms - mirror->began_ms;
+        uint64_t pause_ms = smaller(PAUSE_MIN_MS + took_ms, PAUSE_MAX_MS);
         mirror->retry.due_ms =
-            now_ms + smaller(PAUSE_MIN_MS + now_ms - mirror->began_ms, PAUSE_MAX_MS);
+            pace_charge(&mirror->pace, mirror->began_ms, took_ms + pause_ms, CREDIT_MS);
         keep_watching(mirror, revision);
     }
 }

@@ -14,6 +14,7 @@
 #define CONSENS_CLI_DELIVER_MIRROR_H
 
 #include "cli/deliver/key_set.h"
+#include "cli/deliver/pace.h"
 #include "cli/deliver/report.h"
 #include "cli/remote/remote.h"
 
@@ -34,6 +35,7 @@ struct mirror {
     uint64_t give_up_ms;
     uint64_t refresh_ms;
     struct retry retry;
+    struct pace pace; // of the listings
     consens_client_t *client;
     consens_request_t *list;
     consens_future_t *future; // NULL: idle

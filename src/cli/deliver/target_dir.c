@@ -425,11 +425,23 @@ static void warn_of_group(const struct target_dir *dir)
     }
 }
 
+/*
+ * A replaced version is pruned `old_max` updates later, so those must span TARGET_DIR_KEEP_MS. A
+ * quarter of them need not wait.
+ */
+static void pace_updates(struct target_dir *dir, uint64_t old_max)
+{
+    const uint64_t free_count = old_max / 4;
+    const uint64_t pause_ms = TARGET_DIR_KEEP_MS / (old_max - free_count) + 1;
+    dir->next_ms =
+        pace_charge(&dir->pace, clock_now_ms(), pause_ms, free_count * pause_ms);
+}
+
 static int publish(struct update *update, const struct tree *tree)
 {
     struct target_dir *dir = update->dir;
     uint64_t next = update->current.number + 1;
-    uint64_t pause_ms = TARGET_DIR_KEEP_MS / update->old_max;
+    uint64_t old_max = update->old_max; // make_room() may lower it
     int error = prepare(update, tree);
     error = make_room(update, error) ? prepare(update, tree) : error;
     error = error == 0
@@ -443,7 +455,7 @@ static int publish(struct update *update, const struct tree *tree)
         warn_of_excluded(dir);
         warn_of_group(dir);
     }
-    dir->next_ms = clock_now_ms() + pause_ms;
+    pace_updates(dir, old_max);
     version_close(&update->current);
     version_open(&dir->home, next, &update->current);
     error = finish_switch(update);

@@ -21,6 +21,7 @@
 #ifndef CONSENS_CLI_DELIVER_TARGET_DIR_H
 #define CONSENS_CLI_DELIVER_TARGET_DIR_H
 
+#include "cli/deliver/pace.h"
 #include "cli/deliver/version.h"
 
 enum {
@@ -41,6 +42,7 @@ struct target_dir {
     char path[PATH_MAX];
     struct version_home home; // its files and `lock` are -1 until the lock is held
     int lock;
+    struct pace pace;  // of the versions
     size_t edit_count; // as last reported
 };
 

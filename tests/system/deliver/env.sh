@@ -55,7 +55,8 @@ is 'a restart restores the modes of the terminal' echo "$(python3 "$here/typist.
 is '... as does a lock whose command is killed' echo "$(python3 "$here/typist.py" sh -c \
     'consens lock locks/t -- sh -c "stty -echo; kill \$\$"; stty -a' </dev/null | grep -oE -- '-?\becho\b')"
 set_key c/N 1
-outlives='[ "$N" = 1 ] || exec echo restarted; trap "consens put c/N 2" INT; touch console; for _ in $(seq 300); do sleep 0.1; done'
+outlives='[ "$N" = 1 ] || exec echo restarted; trap "consens put c/N 2" INT; turns=$(seq 300); touch console
+    for _ in $turns; do sleep 0.1; done' # Ctrl-C must not hit seq
 is 'a console that outlives Ctrl-C is still restarted' restarted "$({ until_true 30 test -e console; printf '\3'; until_true 30 test -e over; } |
     { script -qec "exec '$consens' env c/ --restart --kill-timeout 1s -- sh -c '$outlives'" /dev/null; touch over; } | grep -o 'restarted')"
 set_key f/N 1

@@ -100,7 +100,9 @@ background log sync large/ large
 until_true 30 test -e large/m1
 set_key large/a 1
 soon 'a change of a large directory is delivered' has large/a 1
-below '... after a pause that lets old versions expire' $(($(now_ms) - began)) 2490
+set_key large/a 2
+soon '... and so is the next one' has large/a 2
+below '... after a pause that lets old versions expire' $(($(now_ms) - began)) 3320
 end_job TERM
 
 # ---- a crash, or a full disk, at each call that changes a file
