@@ -193,8 +193,7 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
     return code;
 }
 
-/* Sends the batch as one transaction, without waiting. False: an invalid option was reported. */
-static bool send_batch(struct import *import, const struct batch *batch)
+static consens_request_t *make_txn(const struct import *import, const struct batch *batch)
 {
     consens_request_t *txn = consens_request_txn();
     for (uint32_t i = 0; i < batch->count; i++) {
@@ -206,6 +205,12 @@ static bool send_batch(struct import *import, const struct batch *batch)
         }
     }
     fencing_add_outer(import->remote->values[OPTION_FENCE], txn);
+    return txn;
+}
+
+/* Sends and destroys a batch's transaction, without waiting. False: an invalid option was reported. */
+static bool send_txn(struct import *import, consens_request_t *txn)
+{
     consens_future_destroy(&import->future);
     if (remote_set_options(import->remote, txn)) {
         import->future = consens_send(import->client, txn);
@@ -248,7 +253,7 @@ static int finish(struct import *import)
     }
     while (import->remote->flags[OPTION_IF_ABSENT] && drop_existing(import, batch) &&
            batch->count > 0) {
-        (void)send_batch(import, batch);
+        (void)send_txn(import, make_txn(import, batch));
     }
     const struct consens_answer *answer = consens_future_get(import->future);
     bool is_rejected = answer->applied == CONSENS_APPLIED_NO && !answer->is_retryable;
@@ -260,7 +265,6 @@ static int finish(struct import *import)
         code = fail_answer(import, answer, batch, 0);
     }
     consens_future_destroy(&import->future);
-    clear(batch);
     return code;
 }
 
@@ -301,21 +305,30 @@ static int write_to_etcd(struct import *import, struct batch *batch)
     return code;
 }
 
-/* Waits for the batch in flight, then sends the current one. Returns the exit code. */
+/*
+ * Waits for the batch in flight, then sends the current one. The nodes are idle in between, so all
+ * other work comes before or after. Returns the exit code.
+ */
 static int flush(struct import *import)
 {
     struct batch *batch = &import->batches[import->reading];
-    int code = finish(import);
-    if (import->is_rejected || batch->count == 0) {
-        return code;
+    if (batch->count == 0) {
+        return finish(import);
     }
     if (import->client == NULL) {
         return write_to_etcd(import, batch);
     }
-    if (!send_batch(import, batch)) {
+    consens_request_t *txn = make_txn(import, batch);
+    int code = finish(import);
+    if (import->is_rejected) {
+        consens_request_destroy(&txn);
+        return code;
+    }
+    if (!send_txn(import, txn)) {
         return CLI_USAGE;
     }
     import->reading = 1 - import->reading;
+    clear(&import->batches[import->reading]);
     return code;
 }
 

@@ -1,11 +1,13 @@
 /*
  * import_file.c - tracks only brackets and quotes, to find the end of an object. The JSON parser of
- * src/protocol/wire then parses the object.
+ * src/protocol/wire then parses the object. The usual object needs neither (import_flat.h).
  */
 #include "cli/import/import_file.h"
 
+#include "base/extremes.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/import/import_flat.h"
 #include "protocol/wire/in_json.h"
 
 enum {
@@ -160,6 +162,29 @@ static bool ends_with(struct cs_view text, const char *mark)
            memcmp(text.data + text.bytes - bytes, mark, bytes) == 0;
 }
 
+/* Consumes the object that is now in file->packed. */
+static void take_object(struct import_file *file, size_t bytes)
+{
+    const struct cs_view text = view_of(input_peek(file->input, 0).data, bytes);
+    file->objects++;
+    file->open_exports +=
+        ends_with(text, IMPORT_FIRST_MARK) - ends_with(text, IMPORT_LAST_MARK);
+    input_take(file->input, bytes);
+    file->is_after_element = file->place != IMPORT_ALONE;
+}
+
+/* Looks no further than the input has been read. */
+static bool take_flat(struct import_file *file, size_t bytes_max)
+{
+    const struct cs_view rest = input_peek(file->input, 0);
+    const size_t bytes = import_flat_read(
+        view_of(rest.data, smaller(rest.bytes, bytes_max)), &file->packed);
+    if (bytes > 0) {
+        take_object(file, bytes);
+    }
+    return bytes > 0;
+}
+
 static bool parse(struct import_file *file, size_t bytes, struct error *out_error)
 {
     char reason[IN_JSON_REASON_BYTES] = "";
@@ -167,17 +192,16 @@ static bool parse(struct import_file *file, size_t bytes, struct error *out_erro
     if (bytes >= OBJECT_BYTES_MAX) {
         return error_set(out_error, "the object exceeds %d bytes", OBJECT_BYTES_MAX);
     }
+    if (take_flat(file, bytes)) { // the scan has read the rest of it
+        return true;
+    }
     struct cs_view text = view_of(input_peek(file->input, 0).data, bytes);
     file->packed.bytes = 0;
     if (!in_json_read_part(text, &file->packed, &line_index, reason)) {
         file->line += line_index;
         return error_set(out_error, "%s", reason);
     }
-    file->objects++;
-    file->open_exports +=
-        ends_with(text, IMPORT_FIRST_MARK) - ends_with(text, IMPORT_LAST_MARK);
-    input_take(file->input, bytes);
-    file->is_after_element = file->place != IMPORT_ALONE;
+    take_object(file, bytes);
     return true;
 }
 
@@ -213,6 +237,10 @@ static enum import_found find(struct import_file *file, struct error *out_error)
                 return IMPORT_MALFORMED;
             }
             continue;
+        }
+        if (take_flat(file, OBJECT_BYTES_MAX - 1)) {
+            file->on_line++;
+            return IMPORT_OBJECT;
         }
         scan_object(file, &scan);
         if (!take_envelope(file, &scan)) {

@@ -73,8 +73,10 @@ struct cs_view input_peek(struct input *input, size_t bytes)
 void input_take(struct input *input, size_t bytes)
 {
     const uint8_t *from = input->bytes.data + input->at;
-    for (size_t i = 0; i < bytes; i++) {
-        input->line_ends += from[i] == '\n';
+    const uint8_t *end = from + bytes;
+    while (from < end && (from = memchr(from, '\n', (size_t)(end - from))) != NULL) {
+        input->line_ends++;
+        from++;
     }
     input->at += bytes;
     input->taken_bytes += bytes;

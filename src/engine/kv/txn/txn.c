@@ -115,6 +115,19 @@ static void count_parts(const struct kv *kv, const struct branches *branches)
     kv->scratch->work += parts * WORK_OF_STEP;
 }
 
+/* In a large store each lookup misses the cache. This lets the misses of many keys overlap. */
+static void prefetch_keys(const struct kv *kv, const struct branches *branches)
+{
+    struct cs_view keys[KV_PREFETCH_KEYS];
+    const uint32_t total = branches->total.operation_count;
+    for (uint32_t i = 0; i < total; i++) {
+        keys[i % KV_PREFETCH_KEYS] = branches->operations[i].key;
+        if ((i + 1) % KV_PREFETCH_KEYS == 0 || i + 1 == total) {
+            hash_index_prefetch(&kv->items.index, keys, i % KV_PREFETCH_KEYS + 1);
+        }
+    }
+}
+
 /*
  * Selects the branch and checks it. Returns its operations, and none unless the status is CS_OK.
  */
@@ -263,6 +276,7 @@ void txn_apply(struct kv *kv,
             branches.level > LEVEL_OWN ? CS_OLD_RELEASE : CS_MALFORMED;
         return;
     }
+    prefetch_keys(kv, &branches);
     memset(run, 0, offsetof(struct txn_run, reduction));
     run->user = command->user;
     run->time_ms = time_ms;
@@ -417,6 +431,7 @@ uint64_t kv_growth(const struct kv *kv, const struct command *command)
     if (!state_decode(kv, command, &branches)) {
         return 0;
     }
+    prefetch_keys(kv, &branches);
     if (branches.guards != NULL) {
         return guards_growth(kv, &branches);
     }
