@@ -9,6 +9,7 @@ enum {
     U64_DIGITS = 20,
     ESCAPE_BYTES = 6, // the longest form of a character
     PIECE_BYTES = 64, // of a string, for which room is reserved at once
+    PLAIN_BYTES = 16, // of a piece, which are copied at once if none needs an escape
 };
 
 static const char BASE64[] =
@@ -162,13 +163,28 @@ static inline size_t store_character(uint8_t **to, struct cs_view text)
     return bytes > 0 ? bytes : 1;
 }
 
+/* True if all PLAIN_BYTES stand for themselves. Without a branch, the loop is vectorized. */
+static bool are_plain(const uint8_t *bytes)
+{
+    uint8_t is_special = 0;
+    for (size_t i = 0; i < PLAIN_BYTES; i++) {
+        const uint8_t byte = bytes[i];
+        is_special |= (byte < ' ') | (byte >= 0x7f) | (byte == '"') | (byte == '\\');
+    }
+    return is_special == 0;
+}
+
 void json_put_string(struct json *json, const char *name, struct cs_view text)
 {
     json_put_raw(json, name, view_of_text("\""));
     for (size_t at = 0; at < text.bytes;) {
         size_t bytes = text.bytes - at < PIECE_BYTES ? text.bytes - at : PIECE_BYTES;
         uint8_t *to = buffer_reserve(json->out, bytes * ESCAPE_BYTES);
-        for (size_t end = at + bytes; at < end;) {
+        const size_t end = at + bytes;
+        for (; at + PLAIN_BYTES <= end && are_plain(text.data + at); at += PLAIN_BYTES) {
+            to = (uint8_t *)memcpy(to, text.data + at, PLAIN_BYTES) + PLAIN_BYTES;
+        }
+        while (at < end) {
             at += store_character(&to, view_of(text.data + at, text.bytes - at));
         }
         json->out->bytes = (size_t)(to - json->out->data);

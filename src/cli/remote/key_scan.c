@@ -36,6 +36,14 @@ static consens_request_t *request_list(const struct remote *remote,
     return request;
 }
 
+static consens_future_t *
+request_page(consens_client_t *client, consens_request_t *request, uint64_t left)
+{
+    consens_request_set_limit(request, left < PAGE_KEYS ? (uint32_t)left : PAGE_KEYS);
+    return consens_send(client, request);
+}
+
+/* The node builds the next page while this one is visited. */
 int key_scan_run(const struct remote *remote,
                  consens_client_t *client,
                  const struct key_scan *scan)
@@ -44,9 +52,10 @@ int key_scan_run(const struct remote *remote,
     uint64_t left = scan->limit > 0 ? scan->limit : UINT64_MAX;
     int code = request != NULL ? CLI_CONTINUE : CLI_USAGE;
     bool is_first = true;
+    consens_future_t *next = request != NULL ? request_page(client, request, left) : NULL;
     while (code == CLI_CONTINUE) {
-        consens_request_set_limit(request, left < PAGE_KEYS ? (uint32_t)left : PAGE_KEYS);
-        consens_future_t *future = consens_send(client, request);
+        consens_future_t *future = next;
+        next = NULL;
         remote_explain_wait(remote, future);
         const struct consens_answer *page = consens_future_get(future);
         code = remote_check(remote, page);
@@ -56,14 +65,15 @@ int key_scan_run(const struct remote *remote,
                         remote->command);
         }
         is_first = false;
-        code = code == CLI_OK ? scan->visit(scan->context, page) : code;
         if (page->item_count < left && consens_request_next_page(request, page)) {
             left -= page->item_count;
-        } else if (code == CLI_CONTINUE) {
-            code = CLI_OK;
+            next = request_page(client, request, left);
         }
+        code = code == CLI_OK ? scan->visit(scan->context, page) : code;
+        code = code == CLI_CONTINUE && next == NULL ? CLI_OK : code;
         consens_future_destroy(&future);
     }
+    consens_future_destroy(&next);
     consens_request_destroy(&request);
     return code;
 }
