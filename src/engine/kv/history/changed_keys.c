@@ -1,5 +1,6 @@
 #include "engine/kv/history/changed_keys.h"
 
+#include "base/extremes.h"
 #include "base/work.h"
 #include "engine/kv/history/key_sort.h"
 #include "engine/kv/history/revision_view.h"
@@ -10,6 +11,7 @@ enum { SEARCH_WORK = WORK_OF_STEP / 2 }; // in one part
 struct part { // consecutive records, ordered by key and then by position
     struct revision_view_run run;
     struct key_sort sort; // at both ends of the span, where the index has no run
+    uint32_t last_rank;   // where the next search begins
 };
 
 static size_t count_parts(const struct changed_keys *keys)
@@ -64,21 +66,25 @@ static uint64_t position_at(const struct part *part, uint32_t rank)
                                     : part->sort.first + key_sort_get(&part->sort, rank);
 }
 
-/* The number of records before the cursor. */
+/*
+ * The number of records before the cursor. In a walk it is the last rank or the next one, which the
+ * first two comparisons find. Only then does the search bisect.
+ */
 static uint32_t
-rank_of(const struct history *history, const struct part *part, struct key_cursor cursor)
+rank_of(const struct history *history, struct part *part, struct key_cursor cursor)
 {
     uint32_t low = 0;
     uint32_t high = part->run.count;
-    while (low < high) {
-        const uint32_t middle = low + (high - low) / 2;
-        if (key_cursor_precedes(cursor,
-                                history_key(history, position_at(part, middle)))) {
-            high = middle;
+    for (uint32_t step = 0, guess = part->last_rank; low < high; step++) {
+        const uint32_t at =
+            step < 2 ? (uint32_t)smaller(guess, high - 1) : low + (high - low) / 2;
+        if (key_cursor_precedes(cursor, history_key(history, position_at(part, at)))) {
+            high = at;
         } else {
-            low = middle + 1;
+            guess = low = at + 1;
         }
     }
+    part->last_rank = low;
     return low;
 }
 
@@ -88,7 +94,7 @@ uint64_t changed_keys_find(const struct changed_keys *keys,
 {
     uint64_t first = 0;
     for (size_t i = 0; i < count_parts(keys); i++) {
-        const struct part *part = part_at(keys, i);
+        struct part *part = part_at(keys, i);
         const uint32_t rank = rank_of(keys->history, part, cursor);
         const uint64_t position = rank < part->run.count ? position_at(part, rank) : 0;
         if (position != 0 &&
@@ -106,7 +112,7 @@ uint64_t changed_keys_find_last(const struct changed_keys *keys,
                                 uint64_t *work)
 {
     for (size_t i = count_parts(keys); i-- > 0;) {
-        const struct part *part = part_at(keys, i);
+        struct part *part = part_at(keys, i);
         const uint32_t rank =
             rank_of(keys->history, part, (struct key_cursor){AFTER_KEY, key});
         const uint64_t position = rank > 0 ? position_at(part, rank - 1) : 0;
