@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-enum { SESSIONS_PER_SLOT = 32 };
+enum { SESSIONS_PER_SLOT = 64 };
 
 static struct paxos_id empty_cluster(uint64_t chance)
 {
@@ -100,6 +100,9 @@ static void only_half_of_the_sessions_are_spare(void **state)
 {
     (void)state;
     struct nodes *nodes = nodes_new(1);
+    nodes->batch_commands_max = SESSIONS_PER_SLOT;
+    nodes_kill(nodes, 0);
+    nodes_start(nodes, 0, &(struct paxos_recovered){0}, 1);
     const uint32_t leader = nodes_run_until_led(nodes);
     const struct command open = {.op.number = OP_SESSION};
     for (uint32_t count = 1; count <= LIMIT_SESSIONS / 2; count++) {
