@@ -268,6 +268,7 @@ write_span_at(struct sim_disk *disk, int handle, const struct span *span, bool i
         return result;
     }
     put_span(disk, inode, span, span->bytes, false);
+    inode->unwritten_bytes = smaller(inode->unwritten_bytes, inode->cache_bytes - end);
     if (is_through) {
         disk_store_flush_span(inode, span, FLUSH_ALL);
     }
@@ -309,7 +310,7 @@ static int allocate(void *context, int handle, uint64_t bytes)
             disk_store_draw_below(&disk->store, bytes / PAGE_BYTES) * PAGE_BYTES;
         return disk_error_of(disk, fate);
     }
-    inode->cache_bytes = bytes;
+    inode->cache_bytes = inode->unwritten_bytes = bytes;
     return 0;
 }
 
@@ -412,6 +413,8 @@ static int identify(void *context, int handle, struct files_identity *out_place)
     out_place->id = is_top ? disk->store.place : inode->place;
     out_place->link_count = 1;
     out_place->used_bytes = is_top ? count_used_bytes(disk) : inode_owned_bytes(inode);
+    out_place->unwritten_bytes =
+        is_top ? 0 : smaller(inode->unwritten_bytes, inode->cache_bytes);
     return 0;
 }
 

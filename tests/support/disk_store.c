@@ -88,7 +88,7 @@ static void free_inode(struct disk_store *store, struct inode *inode)
     inode->dirty_count = 0;
     inode->cache_bytes = 0;
     inode->media_bytes = 0;
-    inode->reserved_bytes = 0;
+    inode->reserved_bytes = inode->unwritten_bytes = 0;
     inode->handle_count = 0;
     inode->directory = 0;
     inode->is_used = false;
@@ -405,7 +405,7 @@ void disk_store_shrink(struct disk_store *store, struct inode *inode, uint64_t b
         write_page(store, inode, index, ZEROS, ALL_SECTORS);
     }
     inode->cache_bytes = bytes;
-    inode->reserved_bytes = 0;
+    inode->reserved_bytes = inode->unwritten_bytes = 0;
 }
 
 void disk_store_flush_span(struct inode *inode, const struct span *span, enum flush flush)
@@ -544,6 +544,7 @@ static void copy_file(struct disk_store *to, struct inode *copy, const struct in
     copy->directory = file->directory;
     copy->cache_bytes = file->media_bytes;
     copy->media_bytes = file->media_bytes;
+    copy->unwritten_bytes = file->unwritten_bytes;
     for (size_t i = 0; i < file->page_count; i++) {
         if (file->pages[i] != NULL && (uint64_t)i * PAGE_BYTES < file->media_bytes) {
             struct page *page = disk_store_page(to, copy, i);

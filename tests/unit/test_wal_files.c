@@ -360,6 +360,7 @@ static void allocated_space_is_reserved_and_reads_as_zeros(void **state)
     assert_true(result == 0 || result == -EOPNOTSUPP); // by the type of file system
     assert_int_equal(status.st_size, result == 0 ? BYTES : 0);
     assert_true(status.st_blocks * 512 >= status.st_size);
+    assert_int_equal(place_of(fixture, handle).unwritten_bytes, status.st_size);
     for (off_t at = 0; at < status.st_size; at += FILES_ALIGN_BYTES) {
         assert_int_equal(files->read_at(files->context, handle, fixture->page,
                                         FILES_ALIGN_BYTES, (uint64_t)at),

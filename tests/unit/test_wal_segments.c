@@ -69,6 +69,50 @@ static void zeros_are_written_only_for_small_blocks(void **state)
     log_fixture_assert_log(fixture, 9);
 }
 
+static uint64_t count_written_bytes(const struct log_fixture *fixture)
+{
+    return sim_disk_counters_of(fixture->disk).bytes_written;
+}
+
+static void a_start_leaves_the_zeros_to_the_small_blocks(void **state)
+{
+    enum { MIB = 1024 * 1024 };
+    struct log_fixture *fixture = *state;
+    fixture->settings.segment_bytes = 4 * MIB;
+    log_fixture_open(fixture);
+    assert_int_equal(fixture->wal->ready_count, fixture->settings.ready_segments);
+    assert_int_equal(count_written_bytes(fixture) / MIB, 1);
+    // A restart finds where the zeros end, and so does the next segment.
+    log_fixture_crash(fixture);
+    assert_int_equal(count_written_bytes(fixture) / MIB, 1);
+    uint32_t padded_count = 0;
+    while (fixture->wal->segment.number < 2) {
+        uint64_t before = count_written_bytes(fixture);
+        log_fixture_append(fixture, 1, 16000);
+        twin_decide(fixture->twin, fixture->twin->length);
+        padded_count += count_written_bytes(fixture) - before > MIB / 2;
+    }
+    assert_int_equal(padded_count, 4);
+    log_fixture_crash(fixture);
+    log_fixture_assert_recovered(fixture);
+    assert_int_equal(fixture->recovery.torn_blocks, 0);
+    log_fixture_assert_log(fixture, 9);
+}
+
+static void large_blocks_are_not_padded(void **state)
+{
+    enum { BLOCK_BYTES = 400 * 1000 };
+    struct log_fixture *fixture = *state;
+    fixture->settings.segment_bytes = 4 * 1024 * 1024;
+    log_fixture_open(fixture);
+    for (int i = 0; i < 6; i++) {
+        uint64_t before = count_written_bytes(fixture);
+        log_fixture_append(fixture, 1, BLOCK_BYTES);
+        twin_decide(fixture->twin, fixture->twin->length);
+        assert_true(i < 3 || count_written_bytes(fixture) - before < 2 * BLOCK_BYTES);
+    }
+}
+
 static void zeros_are_written_in_larger_steps_than_the_log(void **state)
 {
     enum { BLOCK_BYTES = 500 * 1000, BYTES = 4 * 1024 * 1024 };
@@ -524,6 +568,8 @@ int main(void)
         TEST(a_log_goes_on_over_many_segments),
         TEST(a_helper_is_waited_for_and_a_full_disk_is_told_before),
         TEST(zeros_are_written_only_for_small_blocks),
+        TEST(a_start_leaves_the_zeros_to_the_small_blocks),
+        TEST(large_blocks_are_not_padded),
         TEST(zeros_are_written_in_larger_steps_than_the_log),
         TEST(removed_ready_segments_are_made_anew),
         TEST(a_full_disk_refuses_commits_and_recovers_by_itself),

@@ -8,6 +8,7 @@
 #include "base/fs/files.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "base/fs/owner.h"
 #include "base/fs/real_disk.h"
 #include "base/fs/syncs.h"
@@ -186,6 +187,14 @@ lacks_space(const struct file_system *system, int handle, const struct statx *st
            (system->is_no_copy && !file_system_is_no_copy(handle));
 }
 
+/* ext4 and XFS report space as a hole until it is written, or read into the page cache. */
+static uint64_t
+count_unwritten(const struct file_system *system, int handle, uint64_t bytes)
+{
+    off_t hole = system->can_allocate ? lseek(handle, 0, SEEK_HOLE) : -1;
+    return hole < 0 ? 0 : minus(bytes, (uint64_t)hole);
+}
+
 /*
  * The creation time survives a move within the file system, and each copy has its own. Inodes are
  * only the fallback: some file systems renumber them when mounted.
@@ -209,6 +218,10 @@ static int identify(void *context, int handle, struct files_identity *out_identi
         lacks_space(&disk_of(context)->file_system, handle, &status);
     out_identity->used_bytes = handle == FILES_DIRECTORY ? volume_used_bytes(descriptor)
                                                          : status.stx_blocks * S_BLKSIZE;
+    out_identity->unwritten_bytes =
+        handle == FILES_DIRECTORY
+            ? 0
+            : count_unwritten(&disk_of(context)->file_system, handle, status.stx_size);
     return 0;
 }
 

@@ -39,6 +39,8 @@ struct files_identity { // of a file or the directory
     bool lacks_space;
     // A file's space, including any after its end. For the directory: the volume's used space.
     uint64_t used_bytes;
+    // The end of the file that was allocated but never written. Only a hint; 0 if it is unknown.
+    uint64_t unwritten_bytes;
 };
 
 /*

@@ -5,10 +5,14 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 // The first write into space that was only allocated also syncs the file system's metadata. From
 // this size of a block on, that costs less than writing the block's zeros in advance.
 enum { LARGE_BLOCK_BYTES = 32 * 1024 };
+
+// Small blocks then pay for one such sync in 256, and that commit takes about a millisecond longer.
+enum { PADDED_BYTES = 1024 * 1024 };
 
 enum { IN_USE_PART = 8 }; // of a segment; a log that has less needs no early one
 
@@ -26,15 +30,31 @@ struct wal_fill wal_choose_fill(const struct wal *wal)
     };
 }
 
-/* Zeros only make syncs cheaper, so a log that does not sync starts without them. */
+/* No start waits for zeros: the log writes them as it advances (preallocation_pad). */
 static struct wal_fill startup_fill(const struct wal *wal)
 {
     return (struct wal_fill){
-        .kind = wal->settings.is_sparse                ? WAL_FILL_SPARSE
-                : wal->settings.durability == WAL_NONE ? WAL_FILL_ALLOCATE
-                                                       : WAL_FILL_ZEROS,
+        .kind = wal->settings.is_sparse ? WAL_FILL_SPARSE : WAL_FILL_ALLOCATE,
         .step_bytes = SEGMENT_CHUNK_BYTES, // no commit waits for the disk
     };
+}
+
+size_t preallocation_pad(struct wal *wal, size_t bytes)
+{
+    struct wal_segment *segment = &wal->segment;
+    uint64_t left_bytes = segment->bytes - segment->offset;
+    // Zeros only make syncs cheaper, so a log that does not sync needs none.
+    if (left_bytes - bytes >= segment->unwritten_bytes ||
+        wal->mean_block_bytes >= LARGE_BLOCK_BYTES ||
+        wal->settings.durability == WAL_NONE) {
+        return bytes;
+    }
+    size_t buffer_bytes = block_disk_bytes(wal_block_body_max(&wal->settings));
+    size_t padded_bytes =
+        larger(bytes, smaller(smaller(PADDED_BYTES, buffer_bytes), left_bytes));
+    memset(wal->buffer + bytes, 0, padded_bytes - bytes);
+    segment->unwritten_bytes = left_bytes - padded_bytes;
+    return padded_bytes;
 }
 
 static uint64_t count_wanted(const struct wal *wal)

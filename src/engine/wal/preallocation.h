@@ -13,6 +13,12 @@
 enum wal_status preallocation_ensure(struct wal *wal);
 
 /*
+ * Appends zeros to the block of `bytes` in wal->buffer, if it is small and reaches space that was
+ * only allocated (W6). Returns the size to write.
+ */
+size_t preallocation_pad(struct wal *wal, size_t bytes);
+
+/*
  * At startup: keeps the ready segments that follow the log and deletes other leftovers. A stale
  * directory keeps none: the original may have written to these files since.
  */

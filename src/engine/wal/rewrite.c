@@ -90,6 +90,7 @@ static int replace_by_copy(struct wal *wal, const char *name)
     struct files_identity identity = {0};
     char copy[FILES_NAME_BYTES];
     int error = -files->identify(files->context, wal->segment.handle, &identity);
+    wal->segment.unwritten_bytes = identity.unwritten_bytes;
     bool has_links = identity.link_count > 1;
     bool needs_space = identity.lacks_space && !wal->settings.is_sparse;
     if (error != 0 || (!has_links && !needs_space)) {

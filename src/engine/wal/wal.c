@@ -70,10 +70,14 @@ static int write_header(struct wal *wal, struct wal_segment *next)
 {
     const struct files *files = &wal->files;
     int64_t bytes = files->size_of(files->context, next->handle);
-    if (bytes < 0) {
-        return (int)-bytes;
+    struct files_identity identity = {0};
+    int error =
+        bytes < 0 ? (int)bytes : files->identify(files->context, next->handle, &identity);
+    if (error != 0) {
+        return -error;
     }
     next->bytes = (uint64_t)bytes;
+    next->unwritten_bytes = identity.unwritten_bytes;
     // Always 1, even if an earlier attempt wrote a header and failed: damage.c must know the
     // generation of a segment whose header is damaged.
     next->generation = 1;
@@ -231,12 +235,10 @@ enum wal_status wal_write_block(struct wal *wal,
     const struct files *files = &wal->files;
     uint64_t offset = wal->segment.offset;
     block_pack(wal->buffer, &header, wal->segment.seed, offset);
-    int handle = wal->segment.handle;
-    int64_t written =
-        plan->is_durable
-            ? files->write_through(files->context, handle, wal->buffer, bytes, offset)
-            : files->write_at(files->context, handle, wal->buffer, bytes, offset);
-    int error = files_write_error(written, bytes);
+    size_t padded_bytes = preallocation_pad(wal, bytes);
+    int64_t written = (plan->is_durable ? files->write_through : files->write_at)(
+        files->context, wal->segment.handle, wal->buffer, padded_bytes, offset);
+    int error = files_write_error(written, padded_bytes);
     if (error != 0) {
         return wal_fail(wal, "write a block of", "the log", error);
     }
