@@ -235,7 +235,9 @@ static uint32_t round_length_ms(struct paxos_core *core)
     struct election *election = &core->election;
     if (election->fast_rounds > 0) {
         election->fast_rounds--;
-        return settings->heartbeat_ms / FAST_DIVISOR + 1;
+        // A node without peers has no reply to wait for before it takes over.
+        bool is_alone = known_members_peers(core) == 0 && !is_candidate(core);
+        return is_alone ? 1 : settings->heartbeat_ms / FAST_DIVISOR + 1;
     }
     bool is_long = settings->idle_heartbeat_ms > settings->heartbeat_ms && is_idle(core);
     return is_long ? settings->idle_heartbeat_ms : settings->heartbeat_ms;
