@@ -125,6 +125,7 @@ struct settings {
     char step_trace[1024];         // file that traces the steps of the core, or ""
     struct as_etcd as_etcd;
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
+    bool has_random_ports;             // `consens dev --port 0` has just chosen them
     struct keyring *keyring;           // of a running node with a secret; otherwise NULL
     struct takeover *takeover;         // of a node that runs as etcd; otherwise NULL
 };

@@ -16,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ASK_EVERY_MS = 20, LOOK_UP_EVERY_MS = 500, QUORUM_WAIT_MS = 5000 };
+enum { ASK_EVERY_MAX_MS = 20, LOOK_UP_EVERY_MS = 500, QUORUM_WAIT_MS = 5000 };
 
 static bool is_first(const struct founder *node)
 {
@@ -86,7 +86,10 @@ static int take_response(struct founders *founders, struct founder *node, uint64
         console_sanitize(node->failure.text);
     }
     consens_future_destroy(&node->future);
-    node->next_ms = now_ms + (is_uploading(founders, node) ? 0 : ASK_EVERY_MS);
+    // The steps of a founding follow each other within milliseconds. A longer wait costs little.
+    uint64_t pause_ms =
+        smaller(2 + (now_ms - founders->progress_ms) / 10, ASK_EVERY_MAX_MS);
+    node->next_ms = now_ms + (is_uploading(founders, node) ? 0 : pause_ms);
     return code == CLI_DENIED ? console_fail("bootstrap", code, &node->failure) : CLI_OK;
 }
 

@@ -5,6 +5,7 @@
  * the others nor the exit. No token is sent, so certificates are verified only for a proxy's login.
  */
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/gateway.h"
@@ -21,8 +22,7 @@
 enum {
     NOT_READY = 1,      // for every failure: Docker reserves 2
     PATIENCE_MS = 3000, // for all steps of one attempt
-    ASK_AGAIN_MS = 200,
-    POLL_MS = 2,
+    ASK_AGAIN_MAX_MS = 200,
     WAIT_MS_MAX = 24 * 3600 * 1000,
 };
 
@@ -227,8 +227,8 @@ struct probe {
     struct host result; // of the last attempt
 };
 
-// True if the node is ready. An endpoint is asked at least once, and again only before `until_ms`.
-static bool advance(struct probe *probe, uint64_t now_ms, uint64_t until_ms)
+// True if the node is ready. An endpoint is asked at least once, and after a failure at `again_ms`.
+static bool advance(struct probe *probe, uint64_t now_ms, uint64_t again_ms)
 {
     if (now_ms >= probe->next_ms) {
         probe->next_ms = UINT64_MAX;
@@ -238,7 +238,7 @@ static bool advance(struct probe *probe, uint64_t now_ms, uint64_t until_ms)
         return false;
     }
     probe->has_failed = probe->result.error[0] != '\0';
-    probe->next_ms = now_ms < until_ms ? now_ms + ASK_AGAIN_MS : UINT64_MAX;
+    probe->next_ms = again_ms;
     return !probe->has_failed;
 }
 
@@ -248,9 +248,12 @@ static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
     uint64_t until_ms = started_ms + wait_ms;
     for (;;) {
         uint64_t now_ms = clock_now_ms();
+        // The pauses grow, so that they add a tenth to a short wait, and a long one costs little.
+        uint64_t pause_ms = smaller(1 + (now_ms - started_ms) / 10, ASK_AGAIN_MAX_MS);
+        uint64_t again_ms = now_ms < until_ms ? now_ms + pause_ms : UINT64_MAX;
         bool have_all_failed = true;
         for (uint32_t i = 0; i < count; i++) {
-            if (advance(&probes[i], now_ms, until_ms)) {
+            if (advance(&probes[i], now_ms, again_ms)) {
                 return true;
             }
             have_all_failed = have_all_failed && probes[i].has_failed;
@@ -262,7 +265,7 @@ static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
         if (now_ms >= started_ms + CONSOLE_SILENT_WAIT_MS) {
             console_say_waiting("ready", "for a node that can serve requests");
         }
-        (void)poll(NULL, 0, now_ms < started_ms + ASK_AGAIN_MS ? POLL_MS : 10 * POLL_MS);
+        (void)poll(NULL, 0, 1 + (int)pause_ms / 10);
     }
 }
 

@@ -226,6 +226,7 @@ static bool load_settings(const struct dev *dev, struct dev_node *node)
         log_message("%s", error.text);
         return false;
     }
+    node->settings.has_random_ports = dev->chooses_ports;
     return true;
 }
 

@@ -32,7 +32,7 @@ enum {
     STOP_TIMEOUT_MS = 5 * 1000, // until SIGKILL; a node's own limit is under 3 s
     // make and timeout forward a signal that their whole group has received.
     REPEAT_MS = 1000,
-    PROBE_EVERY_MS = 10,
+    PROBE_EVERY_MS = 5, // while a node starts or joins; a probe takes about 0.2 ms
     SLOW_SYNC_MS = 200,
     COMMAND_BYTES = 128,
     X11_PORT = 6000, // n4's by default; the Fetch standard forbids it

@@ -369,7 +369,9 @@ enum engine_exit starting_choose_index(struct engine *engine, struct error *out_
             takeover_origin_for_id(engine->settings, engine->recovery.base.origin)) &&
         !origin_is_clock_set(clock_wall_us());
     while ((action = step(starting, START_PLACED, &code, out_error)) == DO_ASK_PORT) {
+        // No member of an earlier cluster knows a random port (Z17).
         facts_of(starting)[PORT_DIALED] =
+            !engine->settings->has_random_ports &&
             probe_finds_peer(engine->settings, NULL, 0, PROBE_ROUND_MS);
     }
     starting->may_found = action == DO_FOUND;
