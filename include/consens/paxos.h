@@ -68,7 +68,8 @@ enum paxos_event_type {
                      // slots, and they are no longer served (S6)
     PAXOS_EVENT_PULL_FAILED, // effects.pull failed; another offer may be taken
     PAXOS_EVENT_CHANGE,      // `change`: id, name, kind. Repeat it until it has a verdict
-    PAXOS_EVENT_FOUND, // member 0 founds `cluster_id`, if it has met all others (C11)
+    PAXOS_EVENT_FOUND,     // member 0 founds `cluster_id`, if it has met all others (C11)
+    PAXOS_EVENT_CONNECTED, // a connection to or from a peer has opened: only a hint
 };
 
 struct paxos_event {

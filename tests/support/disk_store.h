@@ -31,11 +31,11 @@ struct inode {
     uint64_t directory; // the number of a subdirectory, which copies keep; 0: a file
     uint32_t handle_count;
     uint64_t place; // what files.identify answers: another one in every copy of a file
-    uint64_t cache_bytes;    // the file's size
-    uint64_t media_bytes;    // the size that a crash is sure to leave
-    uint64_t reserved_bytes; // its space, if that is more than its size
+    uint64_t cache_bytes;     // the file's size
+    uint64_t media_bytes;     // the size that a crash is sure to leave
+    uint64_t reserved_bytes;  // its space, if that is more than its size
     uint64_t unwritten_bytes; // at its end, since it was allocated
-    struct page **pages;     // NULL: reads zero
+    struct page **pages;      // NULL: reads zero
     size_t page_count;
     size_t *dirty_pages;
     size_t dirty_count;

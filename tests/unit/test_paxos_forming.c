@@ -298,6 +298,24 @@ static void one_seat_alone_forms_at_once(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void a_new_connection_brings_the_next_hello_forward(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_init(&rig, 0, 3);
+    rig.recovered.config = (struct paxos_config){0};
+    rig.recovered.block = 0;
+    paxos_rig_start(&rig);
+    paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK});
+    paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK});
+    assert_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, 1));
+    paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_CONNECTED});
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, 1));
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, 2));
+    assert_int_equal(rig.view.last_token, 0); // a hint founds nothing
+    paxos_rig_fini(&rig);
+}
+
 /* ---- orders (C11) ---- */
 
 static const struct paxos_id ORDERED = {.high = 71, .low = 72};
@@ -398,6 +416,7 @@ int main(void)
         cmocka_unit_test(directory_emptied_before_its_config_is_no_twin),
         cmocka_unit_test(twins_halt_before_they_have_a_config),
         cmocka_unit_test(one_seat_alone_forms_at_once),
+        cmocka_unit_test(a_new_connection_brings_the_next_hello_forward),
         cmocka_unit_test(a_waiting_node_founds_only_in_the_step_of_an_order),
         cmocka_unit_test(another_seat_ignores_the_order_and_takes_the_config),
         cmocka_unit_test(an_order_mixes_no_empty_and_restored_directories),

@@ -160,6 +160,45 @@ static void frames_arrive_both_ways(void **state)
     assert_memory_equal(frame.data, "to zero", 7);
 }
 
+static void a_new_connection_is_reported_at_both_ends(void **state)
+{
+    struct world *world = *state;
+    uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    bool has_arrived[2] = {};
+    assert_false(peers_take_arrival(world->peers[0]));
+    open_node(world, 1);
+    while (!has_arrived[0] || !has_arrived[1]) {
+        assert_true(clock_now_ms() < deadline_ms);
+        for (int i = 0; i < 2; i++) {
+            wait_a_little(world->peers[i]);
+            drain(world->peers[i]);
+            (void)peers_receive_lost(world->peers[i], &(uint32_t){0});
+            has_arrived[i] |= peers_take_arrival(world->peers[i]);
+        }
+    }
+}
+
+static void a_strangers_queries_cause_few_arrivals(void **state)
+{
+    struct world *world = *state;
+    world->stranger = zmq_socket(world->context, ZMQ_DEALER);
+    assert_int_equal(zmq_connect(world->stranger, world->list[0]), 0);
+    uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    uint32_t count = 0;
+    for (int i = 0; i < 4 * PEERS_MEMBERS_MAX; i++) {
+        assert_int_equal(zmq_send(world->stranger, "", 0, 0), 0);
+        while (zmq_recv(world->stranger, NULL, 0, ZMQ_DONTWAIT) < 0) {
+            assert_true(clock_now_ms() < deadline_ms);
+            (void)poll(NULL, 0, 1);
+            drain(world->peers[0]);
+        }
+        count += peers_take_arrival(world->peers[0]);
+    }
+    assert_int_equal(count, 2 * PEERS_MEMBERS_MAX);
+    peers_reconnect(world->peers[0], clock_now_ms());
+    assert_true(peers_take_arrival(world->peers[0]));
+}
+
 static void a_large_frame_changes_its_owner(void **state)
 {
     struct world *world = *state;
@@ -497,6 +536,10 @@ int main(void)
             a_connection_that_breaks_under_a_full_queue_ends_nobody, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_stranger_gets_a_reply_on_each_of_its_connections, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_new_connection_is_reported_at_both_ends, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_strangers_queries_cause_few_arrivals, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(routes_come_and_go, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_busy_port_fails_the_start_unless_it_is_optional,
                                         set_up, tear_down),

@@ -496,6 +496,9 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
     case PAXOS_EVENT_FOUND:
         forming_found(core, event->cluster_id);
         break;
+    case PAXOS_EVENT_CONNECTED: // the last Hello, Config or reply may have been dropped
+        core->next_hello_ms = core->exchange.next_ms = core->now_ms;
+        break;
     }
 }
 

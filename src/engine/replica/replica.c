@@ -428,6 +428,11 @@ void replica_on_peer_lost(struct replica *replica, uint32_t member, uint64_t now
     step(replica, event, now_ms);
 }
 
+void replica_on_connected(struct replica *replica, uint64_t now_ms)
+{
+    step(replica, (struct paxos_event){.type = PAXOS_EVENT_CONNECTED}, now_ms);
+}
+
 void replica_on_vanished(struct replica *replica, const char *name)
 {
     (void)snprintf(replica->vanished, sizeof replica->vanished, "%s", name);

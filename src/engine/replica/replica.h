@@ -169,6 +169,8 @@ void replica_on_frame(struct replica *replica,
                       struct shared *attachment,
                       uint64_t now_ms);
 void replica_on_peer_lost(struct replica *replica, uint32_t member, uint64_t now_ms);
+/* A connection to or from a peer has opened. */
+void replica_on_connected(struct replica *replica, uint64_t now_ms);
 /* The record with this token and all earlier ones are durable. */
 void replica_on_durable(struct replica *replica,
                         const struct wal_commit *done,

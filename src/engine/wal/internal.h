@@ -35,7 +35,7 @@ struct wal_segment { // the last one, to which blocks are appended
     uint64_t generation;
     uint64_t seed;
     uint64_t bytes;
-    uint64_t offset; // where the next block goes
+    uint64_t offset;          // where the next block goes
     uint64_t unwritten_bytes; // at its end: allocated, but without zeros so far (W6)
     int handle;
     bool is_open;

@@ -25,7 +25,8 @@ enum {
     DRAIN_MAX = 1024, // responses of one dealer at a time
     EVENTS = ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
              ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
-             ZMQ_EVENT_DISCONNECTED,
+             ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_DELAYED |
+             ZMQ_EVENT_CONNECT_RETRIED,
 };
 
 struct peer {
@@ -43,6 +44,8 @@ struct peer {
         [DEALER_ENDPOINT_BYTES]; // the argument of the last zmq_connect(); "": none
     bool is_up;                  // the expected node has responded and is connected
     bool is_up_logged;
+    bool has_come_up;          // since the last peer_take_arrival()
+    bool is_backing_off;       // libzmq waits before its next attempt to connect
     bool is_missed;            // see peer_note_missed()
     bool is_stranger;          // another node has responded on this connection
     bool has_connected;        // by TCP, since the last peer_reconnect()
@@ -102,7 +105,7 @@ static void hang_up(struct peer *peer)
         (void)zmq_disconnect(peer->urgent, peer->dialled);
     }
     peer->dialled[0] = '\0';
-    peer->attempt.is_open = false;
+    peer->attempt.is_open = peer->is_backing_off = false;
 }
 
 /* Connects to the address, replacing any earlier one. */
@@ -337,7 +340,7 @@ static void take_name(struct peer *peer, zmq_msg_t *message)
     // The response may come from a connection that this node has just closed.
     bool is_usable = !has_keys(peer) || peer->attempt.is_established;
     if (is_expected && !peer->is_up && is_usable) {
-        peer->is_up = true;
+        peer->is_up = peer->has_come_up = true;
         peer->is_secure = suffix_bytes > 0;
         bool is_too_old = zmq_msg_gets(message, PEER_ATTACHMENTS_PROPERTY) == NULL;
         peer->too_old_until_ms = is_too_old ? peer->now_ms + TOO_OLD_MS : 0;
@@ -410,6 +413,10 @@ static void mark_lost(struct peer *peer)
 static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
 {
     struct attempt *attempt = &peer->attempt;
+    peer->is_backing_off = event == ZMQ_EVENT_CONNECT_RETRIED;
+    if (peer->is_backing_off || event == ZMQ_EVENT_CONNECT_DELAYED) {
+        return false;
+    }
     peer->tried_ms = peer->now_ms;
     attempt->is_open = event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
     if (event == ZMQ_EVENT_CONNECTED) {
@@ -478,6 +485,8 @@ bool peer_receive_lost(struct peer *peer)
             failure = peer->attempt.failure;
         } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             is_refused = false;
+            // is_writable() makes libzmq attach the new connection, which a send may put off.
+            peer->has_come_up = is_writable(peer->dealer);
             // The response shows whether the peer is too old, before an election can involve it.
             (void)zmq_send(peer->dealer, "", 0, ZMQ_DONTWAIT);
             dialing_succeed(&peer->dialing);
@@ -565,6 +574,25 @@ static void maybe_redial(struct peer *peer)
     if (!is_writable(peer->urgent)) {
         redial(peer, peer->urgent);
     }
+}
+
+void peer_end_backoff(struct peer *peer)
+{
+    if (!peer->is_backing_off || peer->dialled[0] == '\0') {
+        return;
+    }
+    peer->is_backing_off = false;
+    redial(peer, peer->dealer);
+    if (!is_writable(peer->urgent)) {
+        redial(peer, peer->urgent);
+    }
+}
+
+bool peer_take_arrival(struct peer *peer)
+{
+    bool has_come_up = peer->has_come_up;
+    peer->has_come_up = false;
+    return has_come_up;
 }
 
 void peer_reconnect(struct peer *peer, uint64_t now_ms)

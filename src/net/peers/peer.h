@@ -70,6 +70,10 @@ bool peer_send_urgent(struct peer *peer, struct cs_view frame);
 
 /* Drains all sockets. Returns true if a connection has closed. */
 bool peer_receive_lost(struct peer *peer);
+/* True if a connection has opened, or its node has responded, since the last call. */
+bool peer_take_arrival(struct peer *peer);
+/* Dials at once if libzmq is waiting between two attempts. A running attempt goes on. */
+void peer_end_backoff(struct peer *peer);
 /*
  * Replaces the content of `out_frame` by the last reply that peer_receive_lost() or
  * peer_reconnect() has read. Earlier replies are lost. False: there is none.

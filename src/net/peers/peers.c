@@ -15,7 +15,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { RECONNECT_POLL_MS = 100 }; // between two calls of peer_reconnect()
+enum {
+    RECONNECT_POLL_MS = 100, // between two calls of peer_reconnect()
+    ARRIVALS_MAX =
+        2 * PEERS_MEMBERS_MAX, // in that time, because strangers may cause them
+};
 
 struct route {
     char name[PEERS_NAME_BYTES];
@@ -40,6 +44,8 @@ struct peers {
     struct address listener; // port 0: none
     bool can_reply;          // the last frame came from the port
     bool has_secure_peer;
+    bool was_asked;         // for its name, since the last peers_take_arrival()
+    uint32_t arrival_count; // since the last peer_reconnect()
     uint64_t reconnect_at_ms;
     // This node's listen address, if other machines cannot reach it. Port 0: they can, or the
     // warning has been logged.
@@ -310,6 +316,7 @@ bool peers_receive(struct peers *peers, struct cs_view *out_frame)
             return true;
         }
         peer_port_send_name(peers->port);
+        peers->was_asked = true;
     }
     peers->can_reply = false;
     return false;
@@ -396,6 +403,25 @@ bool peers_receive_lost(struct peers *peers, uint32_t *out_member)
     return false;
 }
 
+/* A node asks for the name as soon as it has connected, so it probably listens, too. */
+bool peers_take_arrival(struct peers *peers)
+{
+    if (peers->arrival_count == ARRIVALS_MAX) {
+        return false;
+    }
+    bool has_arrived = peers->was_asked;
+    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
+        struct peer *peer = peers->others[member];
+        if (peer != NULL && peers->was_asked) {
+            peer_end_backoff(peer);
+        }
+        has_arrived |= peer != NULL && peer_take_arrival(peer);
+    }
+    peers->was_asked = false;
+    peers->arrival_count += has_arrived;
+    return has_arrived;
+}
+
 static bool is_on_this_machine(const struct address *address)
 {
     if (address_is_loopback(address)) {
@@ -477,6 +503,7 @@ void peers_reconnect(struct peers *peers, uint64_t now_ms)
     follow_keyring(peers);
     if (now_ms >= peers->reconnect_at_ms) {
         peers->reconnect_at_ms = now_ms + RECONNECT_POLL_MS;
+        peers->arrival_count = 0;
         reconnect_others(peers, now_ms);
         warn_if_hidden(peers);
     }

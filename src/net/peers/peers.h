@@ -87,6 +87,11 @@ void peers_reply(struct peers *peers, struct cs_view frame);
 /* Returns true if a connection to `out_member` has closed; it may already be back. */
 bool peers_receive_lost(struct peers *peers, uint32_t *out_member);
 /*
+ * True if a connection to or from a node has opened since the last call. After one from a node, it
+ * dials the disconnected peers at once. Call it in every turn.
+ */
+bool peers_take_arrival(struct peers *peers);
+/*
  * Tries to reach disconnected peers, and follows the keyring. Call it in every turn, at least ten
  * times a second.
  */

@@ -6,7 +6,9 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/limits.h"
+#include "base/limits/descriptors.h"
 #include "base/limits/memory.h"
 #include "base/log.h"
 #include "engine/paxos/sync_times.h"
@@ -33,8 +35,9 @@ enum {
     DRAIN_BYTES_MAX = 1024 * 1024, // approximate bytes of peer frames per turn
     POLL_MAX_MS = 1000,            // longest poll of a turn
     STOP_MAX_MS = 2000,            // time to finish requests and transfer leadership
-    // The node then refuses requests for this long, so that clients can read its last responses:
-    // their libzmq drops a response that it sees together with the end of the connection.
+    // While clients are connected, the node then refuses requests for this long, so that they can
+    // read its last responses: their libzmq drops one that it sees together with the end of the
+    // connection.
     LEAVE_MS = 100,
     LAST_REQUESTS_MS = 20, // to refuse the writes that HTTP workers have already sent
 };
@@ -329,6 +332,9 @@ static void drain_lost_peers(struct engine *engine)
 static void reconnect_peers(struct engine *engine)
 {
     peers_reconnect(engine->peers, clock_now_ms());
+    if (peers_take_arrival(engine->peers)) {
+        replica_on_connected(engine->replica, clock_now_ms());
+    }
     peer_discovery_tick(engine, clock_now_ms());
 }
 
@@ -380,15 +386,15 @@ static void count_memory(const struct engine *engine)
     memory_set(MEMORY_HISTORY, history_bytes(kv_history(kv)));
 }
 
-static void turn(struct engine *engine)
+/* Waits for input at most until `until_ms`. */
+static void turn(struct engine *engine, uint64_t until_ms)
 {
     struct service *service = engine->service;
     uint64_t now_ms = clock_now_ms();
-    uint64_t tick_ms = service_next_tick_ms(service);
-    uint64_t routers_ms = routers_next_turn_ms(engine);
-    uint64_t next_ms = tick_ms < routers_ms ? tick_ms : routers_ms;
-    uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
-    poll_set_wait(&engine->input.set, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS);
+    uint64_t next_ms =
+        smaller(service_next_tick_ms(service), routers_next_turn_ms(engine));
+    poll_set_wait(&engine->input.set,
+                  smaller(minus(smaller(next_ms, until_ms), now_ms), POLL_MAX_MS));
     routers_read_monitors(engine);
     security_update(engine);
     drain_inputs(engine);
@@ -428,14 +434,28 @@ static bool is_drained(const struct engine *engine)
     return service_is_drained(engine->service) && !routers_have_remainders(engine);
 }
 
-/* At *end_ms, the HTTP workers stop sending writes. Returns true LAST_REQUESTS_MS later. */
+/* False if no client is connected, and no candidate may be waiting for this node's promise. */
+static bool is_awaited(const struct engine *engine)
+{
+    const struct paxos_view *view = replica_view(engine->replica);
+    return descriptors_used_by_all() > descriptors_used(DESCRIPTORS_CLOSING) ||
+           paxos_ballot_compare(view->accepted, view->promised) < 0;
+}
+
+/*
+ * At *end_ms, the HTTP workers stop sending writes. Returns true LAST_REQUESTS_MS later. Both waits
+ * end early if nobody needs them. A client that connects after the second look finds `is_ending`.
+ */
 static bool advance_end(struct engine *engine, uint64_t *end_ms)
 {
     uint64_t now_ms = clock_now_ms();
-    if (now_ms >= *end_ms && !atomic_exchange(&engine->progress->is_ending, true)) {
+    if (now_ms < *end_ms && is_awaited(engine)) {
+        return false;
+    }
+    if (!atomic_exchange(&engine->progress->is_ending, true)) {
         *end_ms = now_ms + LAST_REQUESTS_MS;
     }
-    return now_ms >= *end_ms;
+    return now_ms >= *end_ms || !is_awaited(engine);
 }
 
 /* One of the last responses may be that to the removal itself. */
@@ -497,14 +517,14 @@ struct stop {
 
 /*
  * Called repeatedly before a stop, or before a restart with a peer's snapshot. The first call
- * transfers leadership. The end begins LEAVE_MS after the last request, or after STOP_MAX_MS and
+ * transfers leadership. The end begins up to LEAVE_MS after the last request, or after STOP_MAX_MS and
  * the time by which slow disks extend the stall time (E10).
  */
 static bool advance_stop(struct engine *engine, struct stop *stop)
 {
     uint64_t now_ms = clock_now_ms();
     if (stop->began_ms == 0) {
-        *stop = (struct stop){.began_ms = now_ms, .end_ms = UINT64_MAX};
+        stop->began_ms = now_ms;
         service_stop(engine->service, now_ms);
     }
     uint64_t disks_ms = paxos_stall_ms(replica_core(engine->replica)) -
@@ -517,7 +537,7 @@ static bool advance_stop(struct engine *engine, struct stop *stop)
         log_line(LOG_LEVEL_INFO, "event=%s", event);
         stop->end_ms = now_ms + LEAVE_MS;
     }
-    return advance_end(engine, &stop->end_ms);
+    return stop->end_ms != UINT64_MAX && advance_end(engine, &stop->end_ms);
 }
 
 static void fill_poll_set(struct engine *engine)
@@ -555,7 +575,7 @@ static bool awaits_bootstrap(const struct engine *engine)
 
 int engine_run(struct engine *engine)
 {
-    struct stop stop = {0};
+    struct stop stop = {.end_ms = UINT64_MAX};
     fill_poll_set(engine);
     etcd_join_watch(engine, clock_now_ms());
     service_on_tick(engine->service, clock_now_ms());
@@ -574,7 +594,7 @@ int engine_run(struct engine *engine)
             }
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {
-            turn(engine);
+            turn(engine, stop.end_ms);
             const struct kv *kv = replica_state(engine->replica);
             atomic_store_explicit(&engine->progress->revision, kv_revision(kv),
                                   memory_order_relaxed);

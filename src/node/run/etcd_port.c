@@ -1,5 +1,6 @@
 #include "node/run/etcd_port.h"
 
+#include "base/limits/descriptors.h"
 #include "etcd/gateway/gateway.h"
 #include "etcd/grpc/grpc.h"
 
@@ -38,7 +39,9 @@ void etcd_port_drain(const struct etcd_port *port)
 {
     if (port->grpc != NULL) {
         grpc_drain(port->grpc);
-        (void)poll(NULL, 0, DRAIN_MS);
+        for (int ms = 0; ms < DRAIN_MS && descriptors_used(DESCRIPTORS_GRPC) > 0; ms++) {
+            (void)poll(NULL, 0, 1);
+        }
     }
 }
 
