@@ -125,6 +125,9 @@ static void an_empty_directory_takes_only_a_settled_admission(void **state)
     start_empty(&rig);
     struct paxos_message message = settled(&rig, LATER, "lvv", NEXT);
     message.config_message.is_settled = 0;
+    assert_int_equal(hear(&rig, message), 0); // it only applies
+    assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_NONE);
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_CONFIG, 1));
     paxos_rig_must_ignore(&rig, &message);
     assert_int_equal(hear(&rig, settled(&rig, LATER + 1, "-vv", GENERATION)), 0);
     assert_int_equal(hear(&rig, settled(&rig, LATER + 2, "lvv", NEXT)), 0);

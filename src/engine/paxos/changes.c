@@ -36,6 +36,7 @@ void changes_maybe_settle(struct paxos_core *core)
     core->proposer.settled_ms = core->now_ms;
     if (core->config.generation > 0) {
         config_exchange_send(core, known_members_peers(core) | core->proposer.departed);
+        core->next_resend_ms = core->now_ms; // the next change may be waiting
     }
 }
 

@@ -314,6 +314,9 @@ static bool may_enter(struct paxos_core *core, const struct paxos_message *messa
         core->config.is_joining == 0) {
         return false; // it calls a node that once had this address
     }
+    if (core->config.is_joining == 0) {
+        core->exchange.next_ms = core->now_ms; // a new learner applies at once
+    }
     core->config.is_joining |=
         core->settings.joins || config_lists(config, own, core->settings.incarnation);
     if (core->config.is_joining == 0) {

@@ -315,6 +315,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
 uint32_t election_heard(const struct paxos_core *core);
 /* Starts a new period of heard_now if this one is at least period_ms old. */
 void election_count_heard(struct paxos_core *core, uint32_t period_ms);
+void election_end_answered_round(struct paxos_core *core);
 void election_peer_lost(struct paxos_core *core, uint32_t member);
 void election_note_promise(struct paxos_core *core, struct paxos_ballot ballot);
 /* False for nodes that must not or should not lead (E5). */

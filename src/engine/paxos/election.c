@@ -520,6 +520,18 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     note_own_lead(core);
 }
 
+/* The next round need not wait if all peers have replied to this one. */
+void election_end_answered_round(struct paxos_core *core)
+{
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (mask_has(known_members_peers(core), member) &&
+            !core->peers[member].has_replied) {
+            return;
+        }
+    }
+    core->election.round_end_ms = core->now_ms;
+}
+
 void election_peer_lost(struct paxos_core *core, uint32_t member)
 {
     struct election *election = &core->election;

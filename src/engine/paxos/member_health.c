@@ -286,6 +286,7 @@ uint32_t member_health_probe(struct paxos_core *core)
     if (!is_probing(core)) {
         probe->slot = core->log.length + 1;
         probe->round = core->election.round + 1;
+        election_end_answered_round(core);
     }
     probe->until_ms = core->now_ms + PROBE_KEPT_MS;
     uint32_t passed = (uint32_t)(core->log.durable >= probe->slot)

@@ -64,6 +64,7 @@ void members_receive(struct paxos_core *core, const struct paxos_message *messag
         // The learner was reached at the member's address, as its admission requires (Z6).
         peer->learner = message->from_incarnation;
         peer->learner_heard_ms = core->now_ms;
+        core->next_resend_ms = core->now_ms; // which admits it
     }
     if (members->asks != 0) {
         bool asks_back = is_joining && members->answers == 0;

@@ -218,9 +218,11 @@ void replica_flush_writes(struct replica *replica);
 bool replica_send_note(struct replica *replica, const struct peer_note *note);
 /* Founds that cluster, if this is member 0 and it has met all others (C11). */
 void replica_found(struct replica *replica, struct paxos_id cluster_id);
+/* The leader acts on the next two only in a request that follows its probe (Z12). */
+enum { REPLICA_ASK_AGAIN_MS = 5 };
 /* Transfers leadership, or asks the leader to. The request may be lost. */
 void replica_hand_over(struct replica *replica, uint32_t member);
-/* Asks the leader to change a member (Z6). Repeat it every 20 ms or so until it is judged. */
+/* Asks the leader to change a member (Z6). Repeat it until it is judged. */
 void replica_change(struct replica *replica, const struct paxos_change *change);
 /* Works on snapshots, the disk budget and reports; more slowly while requests wait. */
 void replica_flush_background(struct replica *replica, bool is_busy);

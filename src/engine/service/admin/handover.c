@@ -123,8 +123,7 @@ void handover_flush(struct handovers *handovers)
     // The latest request wins: two requests with different targets must not alternate.
     waiter = handovers->waiting.last;
     if (waiter != NULL && replica_now_ms(handovers->replica) >= handovers->ask_at_ms) {
-        handovers->ask_at_ms = replica_now_ms(handovers->replica) +
-                               replica_settings_of(handovers->replica)->core.heartbeat_ms;
+        handovers->ask_at_ms = replica_now_ms(handovers->replica) + REPLICA_ASK_AGAIN_MS;
         replica_hand_over(handovers->replica, waiter->target);
     }
 }

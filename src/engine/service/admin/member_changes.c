@@ -172,7 +172,7 @@ void member_changes_flush(struct member_changes *changes)
     }
     end_hopeless(changes);
     if (changes->waiting.first != NULL && now_ms >= changes->ask_at_ms) {
-        changes->ask_at_ms = now_ms + MEMBER_CHANGES_REPEAT_MS;
+        changes->ask_at_ms = now_ms + REPLICA_ASK_AGAIN_MS;
         if (can_ask(changes->replica)) {
             ask(changes, changes->waiting.first);
         }

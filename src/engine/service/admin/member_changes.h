@@ -10,8 +10,6 @@
 
 #include "engine/service/pending/responder.h"
 
-enum { MEMBER_CHANGES_REPEAT_MS = 20 };
-
 struct member_changes {
     struct replica *replica;
     struct responder *responder;

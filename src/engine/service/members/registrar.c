@@ -8,7 +8,7 @@
 
 enum {
     RETRY_MS = 1000, // of a write
-    CHANGE_MS = 20,  // between requests for a change, as replica_change() advises
+    CHANGE_MS = 20,  // between requests for a change, which may go on for long
     LOOK_MS = 50,    // between comparisons that find no difference
 };
 
