@@ -3,8 +3,8 @@
  *
  * One thread keeps --calls requests in flight for --ms: it waits for the oldest and sends
  * another. The keys are written once before. Prints the rate and the median latency; exits 1 if a
- * request fails. It uses only <consens/client.h>, so it also links to the last release's
- * libconsens.
+ * request fails. A secure cluster needs CONSENS_TOKEN. It uses only <consens/client.h>, so it also
+ * links to the last release's libconsens.
  */
 #include "program.h"
 #include "stats.h"
@@ -15,7 +15,8 @@
 enum {
     KEY_COUNT = 1000,
     VALUE_BYTES = 100,
-    SAMPLE_EVERY = 7, // calls per latency sample
+    PRELOAD_CALLS = 32, // in flight, at least
+    SAMPLE_EVERY = 7,   // calls per latency sample
     SAMPLES_MAX = 1 << 20,
 };
 
@@ -103,17 +104,21 @@ int main(int argc, char **argv)
         program_usage(argv[0], flags);
     }
     char error[256];
-    run.client = consens_client_new(endpoints, error, sizeof error);
+    const char *token = getenv("CONSENS_TOKEN");
+    run.client = token == nullptr ? consens_client_new(endpoints, error, sizeof error)
+                                  : consens_client_new_secure(endpoints, token, nullptr,
+                                                              error, sizeof error);
     if (run.client == NULL) {
         program_fail("cannot create a client", error);
     }
     if (sessions > 0) {
         consens_client_set_sessions(run.client, (uint32_t)sessions);
     }
-    run.call_count = (size_t)calls;
+    run.call_count = (size_t)(calls < PRELOAD_CALLS ? PRELOAD_CALLS : calls);
     run.is_at_most_once = at_most_once != 0;
     make_requests(&run, true);
     (void)call(&run, KEY_COUNT);
+    run.call_count = (size_t)calls;
     make_requests(&run, is_put);
 
     const uint64_t started_ns = stats_now_ns();
