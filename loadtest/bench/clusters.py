@@ -20,6 +20,7 @@ ETCD = os.path.abspath(path) if (path := os.environ.get("ETCD_PROGRAM")) else "e
 ETCDCTL = os.path.join(os.path.dirname(ETCD), "etcdctl")
 HTTP_URLS_FLAG = "--listen-client-http-urls"
 LOOPBACK = "127.0.0.1"
+QUIET = {"ETCD_LOG_LEVEL": "error"}  # at full load, etcd would spend time on a warning for each slow request
 ENVIRONMENT = {"PATH": os.environ["PATH"]}  # no token, proxy or setting of the caller
 
 T = TypeVar("T")
@@ -36,6 +37,17 @@ def run(*command: object, cwd: Optional[Path] = None, codes: tuple[int, ...] = (
     if done.returncode not in codes:
         raise Failure(f"{' '.join(map(str, command))} exited with {done.returncode}: {done.stderr[-1000:]}")
     return done.stdout
+
+
+def read_figure(pattern: str, output: str) -> float:
+    found = re.search(pattern, output, re.M)
+    if found is None:
+        raise Failure(f"{pattern} is not in this output: {output}")
+    return float(found[1])
+
+
+def find_version(program: object) -> str:
+    return re.findall(r"\d+\.\d+\.\d+", run(program, "--version"))[0]
 
 
 def wait_for(what: str, condition: Callable[[], Optional[T]]) -> T:
@@ -88,22 +100,31 @@ class Cluster:
         self.access: list[object] = []  # options that the load generator needs
         self.leader = 0
 
+    @contextlib.contextmanager
+    def prepared(self: "C") -> Iterator["C"]:
+        """For a caller that starts the nodes itself."""
+        with contextlib.ExitStack() as self.cleanup:
+            if self.home == OUT:
+                self.cleanup.callback(os.sync)  # or the next cluster would wait for the deletions
+            self.directory = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=self.home)))
+            self.cleanup.callback(self.kill_all)
+            self.prepare()
+            yield self
+
     def __enter__(self: "C") -> "C":
         with contextlib.ExitStack() as stack:
-            if self.home == OUT:
-                stack.callback(os.sync)  # or the next cluster would wait for the deletions
-            self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=self.home)))
-            stack.callback(self.kill_all)
-            self.cleanup = stack
-            self.prepare()
-            for node in self.nodes:
-                self.start(node)
+            stack.enter_context(self.prepared())
+            self.launch()
             self.await_leader()
-            self.cleanup = stack.pop_all()
+            self.close = stack.pop_all().close
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.cleanup.close()
+        self.close()
+
+    def launch(self) -> None:
+        for node in self.nodes:
+            self.start(node)
 
     def prepare(self) -> None:
         pass
@@ -183,11 +204,15 @@ class Consens(Cluster):
         self.program = build / "consens"
         self.has_etcd_api = has_etcd_api
 
-    def start(self, node: int) -> None:
+    def identify(self, node: int) -> tuple[list[object], dict[str, str]]:
+        """The options and the variables that name the node and its cluster."""
         others = ",".join(url(port) for port in self.ports if port != self.ports[node])
-        options = ["--etcd", f"127.0.0.1:{self.etcd_ports[node]}"] if self.has_etcd_api else []
-        self.spawn(node, self.program, "server", *options, PORT=str(self.ports[node]),
-                   **({"CLUSTER": others} if others else {}))
+        return [], {"PORT": str(self.ports[node])} | ({"CLUSTER": others} if others else {})
+
+    def start(self, node: int) -> None:
+        options, variables = self.identify(node)
+        options += ["--etcd", f"127.0.0.1:{self.etcd_ports[node]}"] if self.has_etcd_api else []
+        self.spawn(node, self.program, "server", *options, **variables)
 
     def status(self, node: int) -> dict[str, Any]:
         return json.loads(fetch(self.ports[node], "/-/status"))
@@ -210,21 +235,24 @@ class Consens(Cluster):
 
 
 class SecureConsens(Consens):
-    def prepare(self) -> None:
+    def write_config(self) -> None:
         self.config = ["--config", self.directory / "consens.cfg"]
         run(self.program, "init", *(f"127.0.0.1:{port}" for port in self.ports), cwd=self.directory)
+
+    def prepare(self) -> None:
+        self.write_config()
         data = self.directory / "0/data"
         data.mkdir(mode=0o700, parents=True)
         (data / "bootstrap").touch()  # the base may be a release without the command, which ignores the file
 
-    def start(self, node: int) -> None:
-        self.spawn(node, self.program, "server", *self.config, "--node", f"n{node + 1}", "--data", "data")
+    def identify(self, node: int) -> tuple[list[object], dict[str, str]]:
+        return [*self.config, "--node", f"n{node + 1}", "--data", "data"], {}
 
     def await_leader(self) -> None:
         if not self.access:
             token = self.directory / "token"
-            token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", "--partial",
-                                 *self.config))
+            partial = ["--partial"] * ("--partial" in run(self.program, "help", "token"))  # 0.10.0 lacks the option
+            token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", *partial, *self.config))
             self.access = ["--token-file", token, "--ca", self.directory / "ca.pem"]
         run(self.program, "leader", f"n{self.leader + 1}", *self.config)
 
@@ -249,15 +277,21 @@ class Etcd(Cluster):
     def client_urls(self, node: int) -> str:
         return url(self.etcd_ports[node], self.host(node))
 
-    def peer_url(self, node: int) -> str:
+    def listen_peer_url(self, node: int) -> str:
         return url(self.ports[node], self.host(node))
 
+    def peer_url(self, node: int) -> str:
+        return self.listen_peer_url(node)
+
+    def identify(self, node: int) -> list[str]:
+        """The flags that name the node and its cluster."""
+        return ["--name", f"e{node}", "--initial-advertise-peer-urls", self.peer_url(node),
+                "--initial-cluster", ",".join(f"e{n}={self.peer_url(n)}" for n in self.nodes)]
+
     def start(self, node: int) -> None:
-        client, peer = self.client_urls(node), self.peer_url(node)
-        self.spawn(node, *self.command, "--name", f"e{node}", "--listen-client-urls", client,
-                   "--advertise-client-urls", client, "--listen-peer-urls", url(self.ports[node], self.host(node)),
-                   "--initial-advertise-peer-urls", peer,
-                   "--initial-cluster", ",".join(f"e{n}={self.peer_url(n)}" for n in self.nodes),
+        client = self.client_urls(node)
+        self.spawn(node, *self.command, *self.identify(node), "--listen-client-urls", client,
+                   "--advertise-client-urls", client, "--listen-peer-urls", self.listen_peer_url(node),
                    "--auto-compaction-mode", "periodic", "--auto-compaction-retention", self.retention)
 
     def status(self, node: int) -> dict[str, Any]:
@@ -276,11 +310,12 @@ class Etcd(Cluster):
 class TlsEtcd(Etcd):
     """The load needs a client certificate; the status does not.
     HTTP has a port of its own, or etcd would serve gRPC with TLS through Go's much slower HTTP server."""
+    new_key: tuple[str, ...] = ("rsa:2048",)
 
     def prepare(self) -> None:
         def issue(name: str, *options: object) -> tuple[Path, Path]:
             certificate, key = self.directory / f"{name}.pem", self.directory / f"{name}.key"
-            run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", f"/CN={name}",
+            run("openssl", "req", "-x509", "-newkey", *self.new_key, "-noenc", "-subj", f"/CN={name}",
                 "-out", certificate, "-keyout", key, *options)
             return certificate, key
 
@@ -292,7 +327,10 @@ class TlsEtcd(Etcd):
         self.access = ["--ca", ca, "--cert", client[0], "--key", client[1]]
 
     def spawn(self, node: int, *command: object, **environment: str) -> None:
-        super().spawn(node, *command, HTTP_URLS_FLAG, url(self.etcd_ports[node]), **environment)
+        super().spawn(node, *command, HTTP_URLS_FLAG, self.http_url(node), **environment)
+
+    def http_url(self, node: int) -> str:
+        return url(self.etcd_ports[node])
 
     def client_urls(self, node: int) -> str:
         return f"https://127.0.0.1:{self.etcd_ports[node] + CLIENT_STEP}"

@@ -16,7 +16,8 @@ from statistics import mean, median
 from typing import Callable, Iterable, Iterator, Mapping, Optional
 
 import tails as tail
-from clusters import ETCD, OUT, C, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
+from clusters import (ETCD, OUT, QUIET, C, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch,
+                      find_version, read_figure, run, wait_for)
 from disks import on_modelled_disks
 from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
@@ -27,14 +28,17 @@ from members import Changing, CheckedLoad, probe_disk
 from mixed import GRID, LONG_TRIP_MS, SETTLE_S, Cell, MixedPlan
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
-from turns import Tally, order, pair_ratios, take_turns
+from survey import SECTIONS, Family, Job, Section
+from survey_jobs import fill as fill_prefix, write_inputs
+from survey_pieces import Piece, Pieces
+from survey_stores import SETUPS, Store as SurveyedStore, make_store
+from turns import Tally, order, pair_ratios, read_clocks, take_turns
 from waits import ON_SLOW_DISKS, ON_SLOW_LINKS, SYNC_MS, SYNC_REPEATS, TRIP_MS, SlowDisks, count_waits
 
 OURS, BASE = "consens", "earlier"
 TWIN = "same build"  # a second cluster of OURS: any difference between them is noise
 NOISE = "noise"  # the head of a column of ratios to TWIN
 BARE = "bare write"  # in the turns of OURS
-LIMIT = "limit"  # raw/limit.c
 STORES = (OURS, "etcd", BASE)
 BUILDS = (OURS, BASE, TWIN)
 TAILED = (OURS, BASE, "etcd", TWIN)
@@ -43,7 +47,8 @@ IDLE_AFTER_S, IDLE_S = 3, 50  # heartbeats slow down first; consens saves its ti
 IDLE_START_S = 9  # consens writes once more 10 s after its start, which must not count as a daily cost
 RETRIES_S = 330  # an idempotency key lives for 300 s
 NEIGHBOR_SECONDS = 8  # of a heavy load, at most
-QUIET = {"ETCD_LOG_LEVEL": "error"}  # at full load, etcd would spend time on a warning for each slow request
+SHORTEST_TURN_S = 0.1  # that the load generator takes
+SURVEY_TURN_SHARE = 0.2  # of TURN_SECONDS. One request at a time is steady sooner than a full load
 WALKS = 3  # through all changes of members, per run
 
 BATCHED_PUT = Workload("zeromq", "put", 16, 64)
@@ -78,6 +83,7 @@ class Bench:
     scale_mb: int
     gray: Plan
     mixed: MixedPlan
+    survey: re.Pattern[str]  # selects its jobs
     builds: dict[str, Path]  # of BUILDS
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
@@ -161,13 +167,6 @@ def running(systems: Iterable[str], start: Callable[[str], C]) -> Iterator[dict[
         yield {system: stack.enter_context(start(system)) for system in systems}
 
 
-def read_figure(pattern: str, output: str) -> float:
-    found = re.search(pattern, output, re.M)
-    if found is None:
-        raise Failure(f"{pattern} is not in this output: {output}")
-    return float(found[1])
-
-
 def set_redis_keys(redis: Cluster, count: float) -> Figures:
     """redis-benchmark takes a number of requests instead of a time."""
     count, before = math.ceil(count / 1024) * 1024, redis.total_cpu_us()
@@ -190,8 +189,7 @@ def puts(bench: Bench) -> None:
 
 def requests(bench: Bench) -> None:
     workloads = {"single_put": Workload("zeromq", "put", 1024), "single_get": Workload("zeromq", "get", 1024),
-                 "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET,
-                 "http_put_1024": replace(HTTP_PUT, clients=1024)}
+                 "http_put": HTTP_PUT, "http_get": HTTP_GET, "http_put_1024": replace(HTTP_PUT, clients=1024)}
     with bench.both_releases() as clusters:
         for cluster in clusters.values():
             preload(cluster, BATCHED_GET)
@@ -202,23 +200,6 @@ def requests(bench: Bench) -> None:
 def noise(bench: Bench) -> None:
     with running((OURS, TWIN), lambda _: with_etcd_api(bench, OURS)) as clusters:
         bench.measure("noise", clusters, LONE_PUT)
-
-
-def library(bench: Bench) -> None:
-    def turn(system: str) -> Figures:
-        cluster = clusters[system]
-        cluster.await_leader()
-        ballot, before = cluster.ballot(), cluster.total_cpu_us()
-        output = run(BUILD / "loadtest-library-shared", "--endpoints", cluster.endpoint("zeromq", cluster.leader),
-                     "--mix", *calls[row], "--ms", round(bench.turn_seconds * 1000),
-                     LD_LIBRARY_PATH=str(bench.builds[system]))
-        return {"cpu_us": (cluster.total_cpu_us() - before) / read_figure(r"calls=(\d+)", output),
-                "rate": read_figure(r"rate=(\d+)", output), "election": int(cluster.ballot() != ballot)}
-
-    calls = {"library_put": ["put"], "library_put_once": ["put", "--at-most-once", "1"], "library_get": ["get"]}
-    with bench.both_releases() as clusters:
-        for row in calls:
-            bench.compare(row, clusters, turn)
 
 
 def watches(bench: Bench) -> None:
@@ -319,27 +300,72 @@ def with_tls(bench: Bench, system: str, **settings: str) -> Cluster:
     return TlsEtcd(build=bench.find_build(system), **(QUIET if system == "etcd" else settings))
 
 
-def lone(bench: Bench) -> None:
-    def turn(system: str) -> Figures:
-        if system != LIMIT:
-            return bench.turn(row, system, clusters[system], workload)
-        output = run(BUILD / "loadtest-limit", "--mix", workload.mix, "--ms", round(bench.turn_seconds * 1000), cwd=OUT)
-        return {"rate": read_figure(r"rate=(\d+)", output)}
+def can_do(job: Job, system: str, setup: str, versions: dict[str, str]) -> bool:
+    def parse(version: str) -> list[int]:
+        return list(map(int, version.split(".")))
 
-    with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
-        for cluster in clusters.values():
-            write_keys(cluster, LONE_GET)
-        for row, workload in {"grpc_put_1": LONE_PUT, "grpc_get_1": LONE_GET}.items():
-            bench.compare(row, (OURS, BASE, "etcd", LIMIT), turn)
+    if setup not in job.setups or (job.is_of_no_store and system != OURS):
+        return False
+    return job.has_etcd if system == "etcd" else parse(versions[system]) >= parse(job.since)
 
 
-def followers(bench: Bench) -> None:
-    workloads = {"get_1": LONE_GET, "get_64": replace(GRPC_GET, clients=64)}
-    with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
-        for cluster in clusters.values():
-            write_keys(cluster, LONE_GET)
-        for row, workload in workloads.items():
-            bench.measure(f"follower_{row}", clusters, replace(workload, is_at_follower=True))
+def measure_family(bench: Bench, family: Family, stores: Mapping[str, SurveyedStore], versions: dict[str, str]) -> Piece:
+    """A round has a turn for each job, setup and system. None is repeated: turns are too short to show steal time."""
+    turns = {f"{job.name} {setup} {system}": (job, setup, system)
+             for job, setup, system in itertools.product(family, SETUPS, STORES) if can_do(job, system, setup, versions)}
+    for store in stores.values():
+        store.await_leader()
+    piece: Piece = {}
+    for number in range(math.ceil(bench.rounds / family[0].pace)):
+        for job, setup, system in (turns[name] for name in order(list(turns), number)):
+            store = stores[f"{setup} {system}"]
+            if job.keys:
+                fill_prefix(store, job.keys)
+            seconds = job.loop(store, max(bench.turn_seconds * SURVEY_TURN_SHARE, SHORTEST_TURN_S))
+            piece.setdefault(f"{setup}_{job.name}.ms", {}).setdefault(system, []).append(round(seconds * 1e3, 4))
+    return piece
+
+
+def measure_section(bench: Bench, section: Section, families: list[Family], pieces: Pieces) -> None:
+    def start(name: str) -> SurveyedStore:
+        setup, system = name.split()
+        return make_store(bench.find_build(system), setup, section.size)
+
+    versions = {system: find_version(bench.builds[system] / "consens") for system in (OURS, BASE)}
+    names = [f"{setup} {system}" for setup, system in itertools.product(SETUPS, STORES)
+             if any(can_do(job, system, setup, versions) for family in families for job in family)]
+    with running(names, start) as stores:
+        for store in stores.values():
+            write_inputs(store)
+            for prefix in section.prefixes:
+                fill_prefix(store, prefix)
+        for family in families:
+            before = read_clocks()
+            pieces.pop(family[0].name, None)
+            try:
+                piece = pieces[family[0].name] = measure_family(bench, family, stores, versions)
+            except (Failure, OSError) as error:  # the other jobs are still worth measuring
+                bench.problems.append(f"survey, {family[0].name}: {error}")
+                continue
+            finally:
+                pieces.save()
+            for figure, times in piece.items():
+                print(f"  {figure}:", ", ".join(f"{system} {median(ms):.4g}" for system, ms in times.items()),
+                      file=sys.stderr)
+            seconds, stolen = (new - old for new, old in zip(read_clocks(), before))
+            print(f"    {seconds:.1f} s, {stolen / seconds:.0%} of them stolen by the host", file=sys.stderr)
+
+
+def survey(bench: Bench) -> None:
+    """The samples also include the saved ones of the jobs that were not selected."""
+    pieces = Pieces((ETCD, *(bench.builds[system] / "consens" for system in (OURS, BASE))))
+    for section in SECTIONS:
+        if families := [family for family in section.families
+                        if any(bench.survey.search(f"{section.name}/{job.name}") for job in family)]:
+            measure_section(bench, section, families, pieces)
+        for first, *_ in section.families:
+            bench.samples |= pieces.get(first.name, {})
+            bench.missing += [f"{section.name}/{first.name}"] * (first.name not in pieces)
 
 
 def zones(bench: Bench) -> None:
@@ -454,8 +480,8 @@ def idle(bench: Bench) -> None:
 
 def etcd(bench: Bench) -> None:
     workloads = {"grpc_put_64": replace(GRPC_PUT, clients=64), "grpc_put": GRPC_PUT, "grpc_get": GRPC_GET,
-                 "grpc_watch": FAN_OUT, "grpc_watch_16": replace(FAN_OUT, clients=16),
-                 "json_put": Workload("etcd", "put", 64)}
+                 "follower_get_64": replace(GRPC_GET, clients=64, is_at_follower=True),
+                 "grpc_watch_16": replace(FAN_OUT, clients=16), "json_put": Workload("etcd", "put", 64)}
     with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
         for cluster in clusters.values():
             write_keys(cluster, GRPC_GET)
@@ -604,7 +630,7 @@ def overload(bench: Bench) -> None:
 def neighbors(bench: Bench) -> None:
     for name, load in LOADS.items():
         for system in (OURS,) if load.front == "http" else (OURS, "etcd"):
-            with Consens(BUILD, has_etcd_api=True) if system == OURS else Etcd() as cluster:
+            with Consens(bench.builds[OURS], has_etcd_api=True) if system == OURS else Etcd() as cluster:
                 ballot, at = cluster.ballot(), cluster.nodes[cluster.leader - load.is_forwarded]
                 node = Node(cluster.processes[at].pid, cluster.ports[at], cluster.etcd_ports[at])
                 figures = measure_neighbor(name, node, NEIGHBOR_SECONDS)
@@ -718,6 +744,6 @@ def stops(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    noise, lone, followers, zones, trips, syncs, mixed, idle, puts, requests, library, watches, large, million,
+    noise, survey, zones, trips, syncs, mixed, idle, puts, requests, watches, large, million,
     failover, members, secure, etcd, tls, threads, scale, cost, history, retries, overload, neighbors, gray,
     tails, gigabyte, watchers, disks, half, stops)}

@@ -7,6 +7,7 @@ publish  reports, and replaces the measured figures in loadtest/results.md and R
 
 ROWS selects the groups to measure or to publish. The other settings are environment variables too.
 Exits with 1 if a measurement is invalid. loadtest/README.md describes them."""
+import contextlib
 import json
 import os
 import platform
@@ -25,13 +26,14 @@ from typing import Any, Collection, Optional
 import page
 import plot
 import tables
-from clusters import ETCD, HTTP_URLS_FLAG, OUT, ROOT, Failure, run
+from clusters import ETCD, HTTP_URLS_FLAG, OUT, ROOT, Failure, find_version
 from disks import MEMORY
 from gray import Plan
 from gray_faults import FAULTS
 from groups import BASE, GROUPS, OURS, SHORT_TAIL_SHARE, TWIN, Bench
 from load import BUILD
 from mixed import RATE, SYNCS_MS, TRIPS_MS, Cell, MixedPlan
+from survey import SECTIONS
 from tails import BULK_ROOM_BYTES, has_room_for_bulk
 from turns import Tally
 from waits import REPEATS, SYNC_REPEATS
@@ -40,9 +42,8 @@ LAST_RELEASE = "f8d4873"  # 0.10.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 ALLOWS_NO_LTO = "LTO=0" in os.environ.get("MAKEFLAGS", "").split()  # make's command line, not an exported variable
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
-    ("lone", "followers", "zones", "trips", "syncs", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray",
+    ("survey", "zones", "trips", "syncs", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray",
      "tails", "gigabyte", "watchers"), ("etcd", ETCD))
-BESIDE_EARLIER = ("mixed", "tails", "gigabyte", "watchers", "disks", "half", "stops")  # their tables publish it
 
 Record = dict[str, Any]  # of one group: machine, method, tally, samples, problems, missing
 
@@ -80,6 +81,15 @@ def read_gray_plan() -> Plan:
                 int(read_setting("GRAY_JOBS", jobs, 1)), read_setting("GRAY_RESUME", 0, 0) > 0)
 
 
+def read_survey_pattern() -> re.Pattern[str]:
+    text = os.environ.get("SURVEY_JOBS", "")
+    names = [f"{section.name}/{job.name}" for section in SECTIONS for job in section.list_jobs()]
+    with contextlib.suppress(re.error):
+        if any(map((pattern := re.compile(text)).search, names)):
+            return pattern
+    sys.exit(f"bench: SURVEY_JOBS={text}: expected a regular expression that matches some of {' '.join(names)}")
+
+
 def find_obstacle(group: str) -> Optional[str]:
     if group == "gray" and os.geteuid() != 0:
         return "needs root, for network namespaces, firewall rules and mounts"
@@ -87,7 +97,7 @@ def find_obstacle(group: str) -> Optional[str]:
         return "takes six minutes, and runs with ROWS=retries"
     if group == "stops" and not has_room_for_bulk():
         return f"needs {BULK_ROOM_BYTES >> 30} GiB free in {MEMORY}"
-    if group in ("tls", "threads") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):
+    if group in ("survey", "tls", "threads") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):
         return (f"would be unfair to an etcd without {HTTP_URLS_FLAG}. "
                 "ETCD_PROGRAM=$(tests/tools/etcd.sh)/etcd names a newer one")
     return None
@@ -130,10 +140,6 @@ def describe_machine() -> str:
             f"{model[1] if model else platform.machine()}, Linux {platform.release().split('-')[0]}")
 
 
-def find_version(program: object) -> str:
-    return re.findall(r"\d+\.\d+\.\d+", run(program, "--version"))[0]
-
-
 def describe_method(group: str, bench: Bench) -> str:
     usual = (f"{bench.rounds} turns of {bench.turn_seconds:g} s" if bench.tally.kept else
              f"{bench.runs} x {bench.seconds:g} s")
@@ -144,8 +150,8 @@ def describe_method(group: str, bench: Bench) -> str:
               **dict.fromkeys(("tails", "gigabyte", "disks"), f"{bench.runs} turns of {bench.tail_seconds:g} s"),
               **dict.fromkeys(("watchers", "half"),
                               f"{bench.runs} turns of {bench.tail_seconds / SHORT_TAIL_SHARE:.3g} s")}.get(group, usual)
-    if group in BESIDE_EARLIER:
-        method += f", earlier release {find_version(bench.builds[BASE] / 'consens')}"
+    if group == "survey" and (turns := [len(times[OURS]) for times in bench.samples.values()]):
+        method = f"{min(turns)} to {max(turns)} turns"
     if group in PEERS:
         name, program = PEERS[group]
         method += f", {name} {find_version(program)}"
@@ -153,12 +159,13 @@ def describe_method(group: str, bench: Bench) -> str:
 
 
 def measure() -> None:
-    names, gray, mixed = choose_groups(), read_gray_plan(), read_mixed_plan()
+    names, gray, mixed, survey = choose_groups(), read_gray_plan(), read_mixed_plan(), read_survey_pattern()
     seconds, runs = read_setting("BENCH_SECONDS", 2, 0.1), int(read_setting("RUNS", 3, 1))
     turn_seconds, rounds = read_setting("TURN_SECONDS", 0.5, 0.1), int(read_setting("ROUNDS", 12, 1))
     tail_seconds = read_setting("TAIL_SECONDS", 30, 3)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
-    builds = Builds(dict.fromkeys((OURS, TWIN), require_lto(BUILD, "Run `make bench`")))
+    build = Path(os.environ.get("THIS_BUILD") or BUILD).resolve()
+    builds = Builds(dict.fromkeys((OURS, TWIN), require_lto(build, "Run `make bench`")))
     machine = describe_machine()
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
@@ -167,7 +174,7 @@ def measure() -> None:
         (OUT / stale).unlink(missing_ok=True)
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
-        bench = Bench(turn_seconds, rounds, seconds, runs, tail_seconds, scale_mb, gray, mixed, builds)
+        bench = Bench(turn_seconds, rounds, seconds, runs, tail_seconds, scale_mb, gray, mixed, survey, builds)
         begun = time.monotonic()
         try:
             GROUPS[name](bench)
@@ -218,7 +225,7 @@ def report(records: dict[str, Record], samples: tables.Samples, problems: list[s
 def publish(records: dict[str, Record], samples: tables.Samples) -> None:
     if missing := [run for record in records.values() for run in record.get("missing", [])]:
         sys.exit(f"bench: {len(missing)} runs are missing, such as {missing[0]}. "
-                 "Measure the whole group, or add gray failures with GRAY_RESUME=1")
+                 "Measure the whole group, or add the rest with SURVEY_JOBS or GRAY_RESUME=1")
     path = ROOT / "loadtest/results.md"
     complete = [table for table in tables.TABLES if table.is_published and set(table.groups.split()) <= set(records)]
     texts = {table.title: tables.format_table(samples, tables.for_users(table)) for table in complete}
@@ -228,7 +235,7 @@ def publish(records: dict[str, Record], samples: tables.Samples) -> None:
     print(f"bench: published {'; '.join(texts) or 'nothing: no table has all its groups'}", file=sys.stderr)
     readme = ROOT / "README.md"
     readme.write_text(page.update_readme(readme.read_text(), texts, samples))
-    print("bench: check by hand the machine and etcd's version in README.md, and \"Where etcd wins\" in results.md",
+    print("bench: check by hand the machine and etcd's version in README.md, and the reasons in \"Where etcd wins\"",
           file=sys.stderr)
     for table in complete:
         if table.plot:

@@ -2,6 +2,7 @@
 
 It decodes no header: a call has failed if its stream ends without a message."""
 import asyncio
+import ssl
 import struct
 from typing import Any, Optional
 
@@ -13,8 +14,15 @@ END_HEADERS = INITIAL_WINDOW_SIZE = 4
 WINDOW_BYTES = 1 << 30  # more than any load receives on one connection
 
 
+def pack(text: str) -> str:
+    """A string of HPACK, of up to 254 bytes."""
+    return f"{len(text):c}{text}" if len(text) < 127 else f"\x7f{len(text) - 127:c}{text}"
+
+
 class Connection(asyncio.Protocol):
-    def __init__(self) -> None:
+    def __init__(self, scheme: str, token: str) -> None:
+        self.fields = {":method": "POST", ":scheme": scheme, ":authority": "localhost", "te": "trailers",
+                       "content-type": "application/grpc"} | ({"token": token} if token else {})
         self.is_open = True  # for new calls
         self.input = bytearray()
         self.streams: dict[int, asyncio.StreamReader] = {}
@@ -60,10 +68,9 @@ class Connection(asyncio.Protocol):
     def open(self, method: str, *messages: bytes) -> asyncio.StreamReader:
         """The messages have at most 16 kB together."""
         number = 2 * len(self.streams) + 1
-        fields = {":method": "POST", ":scheme": "http", ":authority": "localhost", "content-type": "application/grpc",
-                  ":path": f"/{method}" if "." in method else f"/etcdserverpb.{method}", "te": "trailers"}
+        fields = self.fields | {":path": f"/{method}" if "." in method else f"/etcdserverpb.{method}"}
         self.send(HEADERS, END_HEADERS, number, "".join(
-            f"\0{len(name):c}{name}{len(value):c}{value}" for name, value in sorted(fields.items())).encode())
+            f"\0{pack(name)}{pack(value)}" for name, value in sorted(fields.items())).encode())
         self.unsent.append((0 if method == "Watch/Watch" else END_STREAM, number,
                             b"".join(struct.pack(">BI", 0, len(message)) + message for message in messages)))
         self.flush()
@@ -80,5 +87,6 @@ async def receive(stream: asyncio.StreamReader) -> Optional[bytes]:
         return None
 
 
-async def connect(port: int, host: str = LOOPBACK) -> Connection:
-    return (await asyncio.get_running_loop().create_connection(Connection, host, port))[1]
+async def connect(port: int, host: str = LOOPBACK, tls: Optional[ssl.SSLContext] = None, token: str = "") -> Connection:
+    return (await asyncio.get_running_loop().create_connection(
+        lambda: Connection("https" if tls else "http", token), host, port, ssl=tls))[1]

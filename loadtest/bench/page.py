@@ -1,4 +1,4 @@
-"""Replaces the findings, tables and conditions of loadtest/results.md, and the rows of README.md.
+"""Replaces the findings, etcd's wins, the tables and the conditions of loadtest/results.md, and the rows of README.md.
 Parts without samples stay unchanged."""
 import itertools
 import math
@@ -7,7 +7,8 @@ import sys
 from statistics import median
 
 from groups import OURS
-from tables import BEHIND, Samples, short
+from survey_stores import SETUPS
+from tables import BEHIND, SURVEY, Samples, find_gain, short
 
 Conditions = set[tuple[str, str, str]]  # machine, method, and the title of a table, perhaps with " (rounds)"
 
@@ -16,7 +17,9 @@ FINDINGS = {
     "etcd's API":
         "Three nodes serve {grpc_put.rate} puts a second over gRPC with 1,024 in flight (etcd: {grpc_put.rate etcd}).",
     "One request at a time":
-        "One at a time, they serve {grpc_put_1.rate} (etcd: {grpc_put_1.rate etcd}).",
+        "One at a time, a put takes {plain_put_grpc.ms} ms (etcd: {plain_put_grpc.ms etcd} ms).",
+    "Whole commands":
+        "On a secure cluster, the whole command `get` takes {secure_get.ms} ms (etcdctl: {secure_get.ms etcd} ms).",
     "Tails with small keys":
         "At 2,000 puts and 2,000 gets a second, the p99 of a put is {tails.p99_ms} ms (etcd: {tails.p99_ms etcd} ms).",
     "Kubernetes objects":
@@ -30,7 +33,8 @@ FINDINGS = {
 
 # By label: the tables that have the row's figures, and its cells.
 README_ROWS = {
-    "Puts over gRPC, one at a time": (["One request at a time"], "{grpc_put_1.rate}/s | {grpc_put_1.rate etcd}/s |"),
+    "The whole command `get`, on a secure cluster": (["Whole commands"], "{secure_get.ms} ms | {secure_get.ms etcd} ms |"),
+    "A put over gRPC, one at a time": (["One request at a time"], "{plain_put_grpc.ms} ms | {plain_put_grpc.ms etcd} ms |"),
     "Puts over gRPC, 1,024 in flight": (
         ["etcd's API"],
         "{grpc_put.rate}/s, p99 {grpc_put.p99_ms} ms | {grpc_put.rate etcd}/s, p99 {grpc_put.p99_ms etcd} ms |"),
@@ -76,12 +80,22 @@ def update_conditions(text: str, conditions: Conditions) -> str:
     return replace_part(found, part)
 
 
+def list_wins_of_etcd(samples: Samples) -> str:
+    wins = []
+    for row in (row for table in SURVEY for row in table.rows):
+        if setups := [setup for setup in SETUPS if round(find_gain(samples, row, setup) or 1, 2) < 1]:
+            wins.append(f"  - {row.label}{f' ({setups[0]})' * (len(setups) == 1)}\n")
+    return "".join(wins) or "  - None\n"
+
+
 def update(text: str, tables: dict[str, str], samples: Samples, conditions: Conditions) -> str:
     for title, table in tables.items():
         text = replace_part(find_part(text, title, r"(?:\|.*\n)+"), table)
     for number, (title, finding) in enumerate(FINDINGS.items(), 1):
         if title in tables:
             text = replace_part(find_part(text, "Summary", rf"{number}\. .*"), f"{number}. {fill(finding, samples)}")
+    if SURVEY[0].title in tables:
+        text = replace_part(find_part(text, "Where etcd wins", r"(?:  - .*\n)+"), list_wins_of_etcd(samples))
     return update_conditions(text, conditions)
 
 

@@ -3,13 +3,13 @@ import math
 from html import escape
 from statistics import median
 
-from groups import BARE, BASE, OURS, TWIN
+from groups import BARE, OURS, TWIN
 from tables import BEHIND, Samples, Table, short
 
 WIDTH, MARGIN, LEFT, RIGHT = 820, 20, 270, 730
 BAR, GAP, CURVES = 13, 12, 240  # heights
 COLORS = {OURS: "#0072b2", "etcd": "#e69f00"}  # safe for color blindness
-CURVE_COLORS = {**COLORS, TWIN: "#56b4e9", BASE: "#cc79a7", BARE: "#555"}
+CURVE_COLORS = {**COLORS, TWIN: "#56b4e9", BARE: "#555"}
 PERCENTS = (50, 90, 99, 99.9)
 BARS = {"grpc_put_64": "put over gRPC, 64 in flight",
         "grpc_put": "put over gRPC, 1,024 in flight", "grpc_get": "get over gRPC, 1,024 in flight",

@@ -5,10 +5,12 @@ from statistics import median
 from typing import Callable, Optional
 
 from gray_faults import FAULTS
-from groups import BASE, BUILDS, LIMIT, NOISE, OURS, PLACES, STORES, TAILED, TWIN
+from groups import BASE, BUILDS, NOISE, OURS, PLACES, STORES, TAILED, TWIN
 from mixed import GRID
 from neighbors import LOADS
 from scale import KEYS_PER_MB
+from survey import SECTIONS
+from survey_stores import PLAIN, SECURE, SETUPS
 from turns import pair_ratios
 from waits import PAUSE_MS
 
@@ -17,6 +19,15 @@ Bounds = tuple[Optional[float], Optional[float]]  # at the leader and at a follo
 WORK_TRIPS = 0.25  # a call also computes and syncs, so it takes a little longer than its whole round trips
 RATE_KEPT = 0.95  # the minimum ratio to the last release's rate
 LATENCY_KEPT = 1.2  # the maximum ratio to its latency under an open loop
+# By setup and job of the survey: the required speed-up over the last release, and the aim.
+SPEED_UPS: dict[tuple[str, str], tuple[float, float]] = {
+    **{(SECURE, job): (2.5, 5) for job in ("get", "put", "lock")},
+    **{(SECURE, job): (3, 8) for job in ("status", "snapshot")},
+    **{(PLAIN, job): (RATE_KEPT, 1.5) for job in ("get", "put", "lock", "status", "snapshot")},
+    **{(SECURE, f"{mix}_mb_{way}"): (RATE_KEPT, 1.3) for mix in ("put", "get") for way in ("grpc", "http")},
+    **{(setup, job): speed_ups for setup in SETUPS for job, speed_ups in {
+        "watchers_5": (2, 3), "watchers_500": (RATE_KEPT, 2), "dev_3": (1.5, 5), "library_puts": (1.25, 1.6),
+        "import": (RATE_KEPT, 2), "put_grpc": (RATE_KEPT, 1.3), "get_grpc": (RATE_KEPT, 1.3)}.items()}}
 BEHIND = "falls behind"  # an infinite latency
 
 
@@ -26,7 +37,7 @@ class Row:
     figure: str
     at_least: Optional[float] = None  # the target
     at_most: Optional[float] = None
-    aim: Optional[float] = None  # a goal beyond the target: at least this for a rate, otherwise at most
+    aim: Optional[float] = None  # a goal beyond the target: at least this beside at_least, otherwise at most
     slack: float = 0  # the amount by which a value may exceed an upper bound
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
@@ -39,6 +50,10 @@ class Detail(Row):
 
 class Count(Row):
     """The sum over all turns, since a median would hide a bad one. It has no ratios."""
+
+
+class Timed(Row):
+    """A job of the survey, whose name is `figure`. It has columns for each setup."""
 
 
 @dataclass(frozen=True)
@@ -95,14 +110,21 @@ def beside_last_release(tables: tuple[Table, ...]) -> Table:
           for protocol in ("ZeroMQ", "HTTP"))))
 
 
+def survey_beside_last_release() -> Table:
+    rows = []
+    for section in SECTIONS:
+        for job in section.list_jobs():
+            for setup in () if job.is_of_no_store else job.setups:
+                at_least, aim = SPEED_UPS.get((setup, job.name), (RATE_KEPT, None))
+                rows.append(Row(f"{section.name}/{job.name}, {setup}, ms", f"{setup}_{job.name}.ms", at_least, aim=aim))
+    return Table("The survey beside the last release", "survey", (BASE, OURS), tuple(rows), is_published=False)
+
+
+SURVEY = tuple(Table(section.title, "survey", (OURS, "etcd"),
+                     tuple(Timed(job.label, job.name) for job in section.list_jobs())) for section in SECTIONS)
 TABLES: tuple[Table, ...] = (
+    *SURVEY, survey_beside_last_release(),
     Table("Noise", "noise", (OURS, TWIN), has_values=False, rows=(Row("Puts/s, one at a time", "noise.rate"),)),
-    Table("One request at a time", "lone", (OURS, "etcd", LIMIT), (
-        Row("Puts/s", "grpc_put_1.rate"),
-        Row("Gets/s", "grpc_get_1.rate"))),
-    Table("At a follower", "followers", (OURS, "etcd"), (
-        Row("Gets/s, one at a time", "follower_get_1.rate"),
-        Row("Gets/s, 64 in flight", "follower_get_64.rate"))),
     Table("Between zones", "zones", (OURS, "etcd"), (
         *(Row(label.format(words), f"zones_{row}_{place}.rate") for place, words in PLACES.items()
           for row, label in (("put_1", "Puts/s {}, one at a time"), ("get_1", "Gets/s {}, one at a time"),
@@ -124,7 +146,7 @@ TABLES: tuple[Table, ...] = (
         *waits(f"Put, {PAUSE_MS} ms after the last", "syncs.late_put", aim=(1.1, None)),
         *waits("Renewal of a lease", "syncs.renewal"))),
     Table("Nine gets to one put", "mixed", (*dict.fromkeys(cell.disk for cell in GRID), NOISE), has_ratios=False,
-          rows=tuple(Row(link, f"{link}.mixed") for link in dict.fromkeys(cell.link for cell in GRID))),
+          is_published=False, rows=tuple(Row(link, f"{link}.mixed") for link in dict.fromkeys(cell.link for cell in GRID))),
     Table("Nine gets to one put, by cell", "mixed", BUILDS, is_published=False, rows=tuple(
         row for cell in GRID for row in (
             Row(f"{cell}: mean, ms", f"{cell.row}.mean_ms", at_most=1.05),
@@ -138,17 +160,17 @@ TABLES: tuple[Table, ...] = (
         Row("Puts/s, 1,024 in flight", "grpc_put.rate", at_least=10),
         Row("p99 latency of a put, 1,024 in flight, ms", "grpc_put.p99_ms"),
         Row("Gets/s, 1,024 in flight", "grpc_get.rate", at_least=5),
-        Row("Events/s to 500 watchers", "grpc_watch.rate"),
+        Row("Gets/s at a follower, 64 in flight", "follower_get_64.rate"),
         Row("Events/s to 500 watchers, 16 puts in flight", "grpc_watch_16.rate"),
         Row("Puts/s as JSON, 64 connections", "json_put.rate"))),
     Table("gRPC with TLS", "tls", (OURS, "etcd"), (
-        Row("Puts/s, one at a time", "tls_put_1.rate"),
+        Detail("Puts/s, one at a time", "tls_put_1.rate"),
         Row("Puts/s, 1,024 in flight", "tls_put.rate"),
         Row("Gets/s, 64 connections", "tls_get_64.rate"),
         Row("Gets/s, 1,024 in flight", "tls_get.rate"),
         Row("Lists/s of 1 MB each, 8 connections", "tls_list.rate"),
-        Row("Events/s to 500 watchers", "tls_watch.rate"),
-        Row("p99 time until a put reaches all 500, ms", "tls_watch.p99_ms"),
+        Detail("Events/s to 500 watchers", "tls_watch.rate"),
+        Detail("p99 time until a put reaches all 500, ms", "tls_watch.p99_ms"),
         Row("New connections/s, 32 at once", "tls_handshake.rate"))),
     Table("The leader's CPU time", "threads", (OURS, "etcd"), has_ratios=False, rows=(
         *by_thread("An event to one of 500 watchers", "threads_watch"),
@@ -167,17 +189,13 @@ TABLES: tuple[Table, ...] = (
         Row("Puts/s, one node", "put_1.rate"),
         Row("Puts/s, five nodes", "put_5.rate"))),
     Table("Single requests", "requests", (OURS,), (
-        Row("HTTP puts/s, one at a time", "http_put_1.rate"),
         Row("HTTP puts/s, 64 connections", "http_put.rate"),
         Row("HTTP puts/s, 1,024 connections", "http_put_1024.rate"),
         Row("HTTP gets/s, 64 connections", "http_get.rate"),
         Row("ZeroMQ puts/s, 1,024 in flight", "single_put.rate"),
         Row("ZeroMQ gets/s, 1,024 in flight", "single_get.rate"),
         Detail("threads of the leader, 1,024 connections", "http_put_1024.threads", at_most=24, is_absolute=True))),
-    Table("Other workloads", "library large watches failover", (OURS, BASE), (
-        Row("libconsens puts/s, with safe retries", "library_put.rate"),
-        Row("libconsens puts/s, with `CONSENS_AT_MOST_ONCE`", "library_put_once.rate"),
-        Row("libconsens gets/s", "library_get.rate"),
+    Table("Other workloads", "large watches failover", (OURS, BASE), (
         Detail("Puts/s of 7 kB each, 16 in flight", "pod.rate"),
         Row("Puts/s of 64 kB each, 16 in flight", "large.rate"),
         Row("Bytes written to a disk per byte of such a put", "large.amplification", at_most=1.7, is_absolute=True),
@@ -317,7 +335,7 @@ def format_ratio(ratio: float) -> str:
 
 
 def judge(row: Row, values: list[float], unit: str) -> str:
-    aim_sign = "≥" if row.figure.endswith(".rate") else "≤"
+    aim_sign = "≤" if row.at_least is None else "≥"
     verdicts = []
     for name, sign, bound in (("", "≥", row.at_least), ("", "≤", row.at_most), ("aim ", aim_sign, row.aim)):
         if bound is not None and values:
@@ -331,11 +349,30 @@ def format_label(samples: Samples, row: Row) -> str:
     return row.label.format(mb=short(mb), keys=short(mb * KEYS_PER_MB), fewer_keys=short(mb * KEYS_PER_MB / 10))
 
 
+def find_gain(samples: Samples, row: Row, setup: str) -> Optional[float]:
+    """etcd's time for a job of the survey, divided by ours."""
+    times = samples.get(f"{setup}_{row.figure}.ms", {})
+    return median(pair_ratios(times["etcd"], times[OURS])) if "etcd" in times else None
+
+
+def format_timed_row(samples: Samples, row: Row) -> dict[str, str]:
+    cells = {}
+    for setup, suffix in ((PLAIN, ""), (SECURE, f", {SECURE}")):
+        times, gain = samples.get(f"{setup}_{row.figure}.ms", {}), find_gain(samples, row, setup)
+        cells |= {system + suffix: short(median(times[system])) if system in times else "" for system in (OURS, "etcd")}
+        cells[f"etcd / {OURS}{suffix}"] = "" if gain is None else format_ratio(gain)
+    return {"": row.label} | cells if any(cells.values()) else {}
+
+
 def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
-    """The cells, by the heads of their columns."""
+    """The cells, by the heads of their columns. A row without samples has none."""
     def medians(*lists: list[float]) -> list[float]:
         return [median(each) for each in lists if each]
 
+    if isinstance(row, Timed):
+        return format_timed_row(samples, row)
+    if row.figure not in samples:
+        return {}
     first, *others = heads = [table.first_head or table.systems[0], *table.systems[1:]]
     values = [find_values(samples, row, system) for system in table.systems]
     cells = {"": format_label(samples, row)}
@@ -363,15 +400,15 @@ def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
 
 def format_table(samples: Samples, table: Table) -> str:
     """An empty column is left out."""
-    lines = [format_row(samples, table, row) for row in table.rows if row.figure in samples]
+    lines = [cells for row in table.rows if (cells := format_row(samples, table, row))]
     heads = list(dict.fromkeys(head for cells in lines for head in cells if any(each.get(head) for each in lines)))
     heads.sort(key=lambda head: head == "target")
     return markdown(heads, [[cells.get(head, "") for head in heads] for cells in lines]) if lines else ""
 
 
 def for_users(table: Table) -> Table:
-    """Without the targets and the details. The earlier release appears only where the noise stands beside it."""
-    systems = tuple(system for system in table.systems if TWIN in table.systems or not system.startswith(BASE))
+    """Without the targets, the details and the earlier release."""
+    systems = tuple(system for system in table.systems if not system.startswith(BASE))
     return replace(table, systems=systems, has_spread=not table.has_values,
                    rows=tuple(replace(row, at_least=None, at_most=None, aim=None, ordered=())
                               for row in table.rows if not isinstance(row, Detail)))

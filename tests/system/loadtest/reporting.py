@@ -7,18 +7,22 @@ import tempfile
 import unittest
 from pathlib import Path
 from typing import Any
-from unittest.mock import MagicMock
+from unittest.mock import MagicMock, patch
 
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "loadtest/bench"))
 sys.modules["grpc"] = MagicMock()  # `make check` does not require grpcio
 import disks  # noqa: E402
+import groups  # noqa: E402
 import page  # noqa: E402
 import plot  # noqa: E402
+import survey  # noqa: E402
+import survey_pieces  # noqa: E402
 import tables  # noqa: E402
 import tails  # noqa: E402
 
 TABLES = {table.groups: table for table in tables.TABLES if table.is_published}
+JOBS = [job for section in survey.SECTIONS for job in section.list_jobs()]
 # Two threads write 1 MB each, and then one syncs. Prints the seconds of both steps.
 WRITER = """
 import ctypes, os, threading, time
@@ -59,9 +63,9 @@ class Tails(unittest.TestCase):
         self.assertIn("falls behind in 1 of 3 turns", text)
         self.assertIn("| Requests that failed | 5 | ≤ 0: **missed** |", text)
 
-    def test_the_noise_is_published_with_its_range(self) -> None:
+    def test_the_noise_is_published_with_its_range_and_the_earlier_release_is_not(self) -> None:
         samples = {"disks.p99_ms": {"consens": [2.0, 2.0], "earlier": [4.0, 4.0], "same build": [1.0, 4.0]}}
-        self.assertIn("| 2 | 4 | 0.50 | 1.25 (0.50–2.00) |", tables.format_table(samples, tables.for_users(TABLES["disks"])))
+        self.assertIn("| Put, p99, ms | 2 | 1.25 (0.50–2.00) |", tables.format_table(samples, tables.for_users(TABLES["disks"])))
 
     def test_a_tail_must_not_be_longer_than_that_of_the_last_release(self) -> None:
         for p99_ms, verdict in ((2.0, "≤ 1.2 x: met"), (3.0, "≤ 1.2 x: **missed**")):
@@ -85,6 +89,45 @@ class Tails(unittest.TestCase):
         writes_s, sync_s = map(float, output.split())
         self.assertGreaterEqual(writes_s, 0.25)
         self.assertGreaterEqual(sync_s, 0.05)
+
+
+class Survey(unittest.TestCase):
+    samples = {"plain_get.ms": {"consens": [10.0, 20.0], "etcd": [20.0, 40.0], "earlier": [9.0, 18.0]},
+               "secure_get.ms": {"consens": [20.0], "etcd": [10.0], "earlier": [60.0]},
+               "secure_token_add.ms": {"consens": [30.0]}}
+
+    def test_a_published_row_has_both_setups_and_no_earlier_release(self) -> None:
+        self.assertEqual(tables.format_table(self.samples, tables.for_users(tables.SURVEY[0])).splitlines()[2:],
+                         ["| `get` | 15 | 30 | 2.00 | 20 | 10 | 0.50 |", "| `token add` |  |  |  | 30 |  |  |"])
+
+    def test_each_setup_has_its_own_target_beside_the_last_release(self) -> None:
+        text = tables.format_table(self.samples, tables.survey_beside_last_release())
+        self.assertIn("| 0.90 | ≥ 0.95 x: **missed**; aim ≥ 1.5 x: **missed** |", text)
+        self.assertIn("| 3.00 | ≥ 2.5 x: met; aim ≥ 5 x: **missed** |", text)
+
+    def test_the_page_names_the_rows_that_etcd_wins(self) -> None:
+        text = page.update((ROOT / "loadtest/results.md").read_text(), {tables.SURVEY[0].title: "| |\n"}, self.samples, set())
+        self.assertEqual(page.find_part(text, "Where etcd wins", r"(?:  - .*\n)+")[1], "  - `get` (secure)\n")
+
+    def test_names_are_unique_and_every_target_has_its_job(self) -> None:
+        self.assertEqual(len({job.name for job in JOBS}), len(JOBS))
+        self.assertLessEqual({name for _, name in tables.SPEED_UPS}, {job.name for job in JOBS})
+
+    def test_a_release_skips_only_the_jobs_that_it_lacks(self) -> None:
+        apply, = (job for job in JOBS if job.name == "apply")
+        self.assertEqual([groups.can_do(apply, "earlier", "plain", {"earlier": version})
+                          for version in ("0.9.0", "0.10.0", "0.11.0", "1.0.0")], [False, False, True, True])
+
+    def test_pieces_add_up_only_for_the_same_programs(self) -> None:
+        with tempfile.TemporaryDirectory() as directory, patch.object(survey_pieces, "PATH", Path(directory, "saved")):
+            (program := Path(directory, "program")).write_text("old")
+            for name in ("get", "put"):
+                pieces = survey_pieces.Pieces([program])
+                pieces[name] = self.samples
+                pieces.save()
+            self.assertEqual(survey_pieces.Pieces([program]), {"get": self.samples, "put": self.samples})
+            program.write_text("new")
+            self.assertEqual(survey_pieces.Pieces([program]), {})
 
 
 result = unittest.main(exit=False).result
