@@ -32,7 +32,7 @@ static struct state_read read_of(const struct request *request)
                                .wants_leases = request->wants_leases,
                                .wants_users = request->wants_users,
                                .page_bytes = request->caller.scan.page_bytes,
-                               .scan_flags = request->caller.scan.flags};
+                               .scan_flags = (uint8_t)request->caller.scan.flags};
 }
 
 /* Stored responses and waits are the log's business, so these transactions go there. */

@@ -57,6 +57,7 @@ static uint32_t prefetch_keys(const struct barrier *barrier)
     for (const struct waiter *waiter = barrier->waiting.first;
          waiter != NULL && count < KV_PREFETCH_KEYS; waiter = waiter->list_next) {
         keys[count++] = waiter->read.op.key;
+        prefetch(&waiter->read, sizeof waiter->read);
     }
     kv_prefetch(replica_state(barrier->replica), keys, count);
     return count;

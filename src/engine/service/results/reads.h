@@ -20,9 +20,12 @@ struct state_read { // the part of a request that determines its result
     bool is_etcd;
     bool wants_leases;
     bool wants_users;
-    uint32_t page_bytes; // these two: as in struct scan_step
-    uint32_t scan_flags;
+    uint8_t scan_flags; // these two: as in struct scan_step
+    uint32_t page_bytes;
 };
+
+static_assert(sizeof(struct state_read) <= 256,
+              "GCC copies more with a call of memcpy()");
 
 struct read_memory { // backs the views of the latest response
     struct cs_buffer page;
