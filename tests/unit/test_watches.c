@@ -317,6 +317,22 @@ static void pauses_return_for_a_writer_that_does_not_wait(void **state)
     assert_int_equal(sendings, LOAD_MS / 2);
 }
 
+static void a_watch_ahead_of_its_node_begins_when_that_has_caught_up(void **state)
+{
+    (void)state;
+    const uint32_t leader = nodes_run_until_led(nodes);
+    const uint32_t follower = (leader + 1) % 3;
+    nodes_run(nodes, 500);
+    put_within_one_ms(leader);
+    put_within_one_ms(leader);
+    assert_int_equal(kv_revision(replica_state(nodes->node[follower].replica)), 1);
+    const struct copy *copy =
+        watch(follower, "other", &(struct watching){.has_since = true, .since = 2});
+    nodes_flush(nodes, follower);
+    nodes_run(nodes, 1);
+    assert_int_equal(copy->events[WATCH_EVENT_SYNC], 1);
+}
+
 static void syncs_come_while_there_is_a_quorum(void **state)
 {
     (void)state;
@@ -667,6 +683,7 @@ int main(void)
         ON_NODES(many_lines_leave_together_and_few_at_once),
         ON_NODES(a_writer_that_awaits_its_events_meets_few_pauses),
         ON_NODES(pauses_return_for_a_writer_that_does_not_wait),
+        ON_NODES(a_watch_ahead_of_its_node_begins_when_that_has_caught_up),
         ON_NODES(syncs_come_while_there_is_a_quorum),
         ON_NODES(since_0_begins_with_the_whole_state),
         ON_NODES(a_client_goes_on_at_another_node),

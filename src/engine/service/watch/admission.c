@@ -15,7 +15,8 @@
 #include "engine/service/watch/watches.h"
 
 enum {
-    CHECK_MS = 10,     // between checks of the pending watches
+    FEW_PENDING = 32,  // watches that are checked in each turn
+    CHECK_MS = 10,     // between checks of more, which would slow down every turn
     RETRY_MS = 200,    // before a cut-off node refuses a new watch of etcd's API
     TURN_ENDS = 256,   // watches ended per turn: about 1 ms
     TURN_STOPS = 4096, // the same on a node that stops
@@ -260,7 +261,8 @@ static bool check_pending(struct watch_admission *admission, struct watcher *wat
 static void maybe_check_pending(struct watch_admission *admission)
 {
     struct watcher *watcher = watcher_queue_first(&admission->watches->pending);
-    if (watcher == NULL || replica_now_ms(admission->replica) < admission->check_ms) {
+    if (watcher == NULL || (admission->watches->pending.count > FEW_PENDING &&
+                            replica_now_ms(admission->replica) < admission->check_ms)) {
         return;
     }
     for (int ends = 0; watcher != NULL && ends < TURN_ENDS;) {
