@@ -158,7 +158,10 @@ bool forward_ask_slot(struct replica *replica)
     return may_ask;
 }
 
-/* Puts a refused write back into the queue: it was not proposed, and never will be. */
+/*
+ * Puts a refused write back into the queue: it was not proposed, and never will be. The same leader
+ * would refuse it again, so it waits for a heartbeat, or until another ballot leads.
+ */
 static void requeue(struct replica *replica, struct write_item *item)
 {
     struct forwarding *forwarding = &replica->forwarding;

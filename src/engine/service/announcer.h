@@ -8,7 +8,7 @@
 
 #include "engine/service/keys/write_path.h"
 
-enum { ANNOUNCER_RETRY_MS = 1000 };
+enum { ANNOUNCER_RETRY_MS = 1000 }; // the write's timeout, so that only one is in flight
 
 struct announcer {
     const struct replica *replica;

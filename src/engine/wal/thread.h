@@ -17,7 +17,7 @@ struct wal_thread;
 
 enum {
     WAL_SLOW_US = 100 * 1000,         // a sync that takes longer is reported as slow
-    WAL_SEAL_AFTER_MS = 20,           // after the last block
+    WAL_SEAL_AFTER_MS = 20,           // so that a busy log's next block saves the seal
     WAL_SPACE_RETRY_MS = 1000,        // between attempts to create a segment
     WAL_QUOTA_RETRY_MS = 60 * 1000,   // ... after it has exceeded a quota
     WAL_RENEW_AFTER_MS = 3600 * 1000, // so that daily backups differ in their superblock

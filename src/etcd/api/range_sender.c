@@ -13,8 +13,8 @@
 
 enum {
     FETCHED_BYTES_MIN =
-        4096, // that one value counts for; it bounds the requests in flight
-    RETRY_MS = 100,
+        4096,       // that one value counts for; it bounds the requests in flight
+    RETRY_MS = 100, // after a refusal, so that other responses can free their memory
 };
 
 struct fetch {

@@ -17,8 +17,8 @@
 
 enum {
     ADMISSION_LINES_MAX = 8,
-    ADMISSION_RETRY_MS = 2,  // while requests wait
-    ADMISSION_GATHER_MS = 8, // for which free places may stay empty
+    ADMISSION_RETRY_MS = 2,  // while requests wait: other workers free places silently
+    ADMISSION_GATHER_MS = 8, // for which free places may stay empty, to batch requests
     ADMISSION_LEAD_MS = 20,  // by which a request may overtake one in another line
 };
 

@@ -17,7 +17,7 @@
 
 enum {
     EVENTS_MAX = 256,
-    TICK_MS = 100,
+    TICK_MS = 100, // the precision of the deadlines; input wakes a worker at once
     // A busy client's next request arrives within this time. Later, the listener holds its
     // connection, under the limits for idle ones.
     LINGER_MS = 100,

@@ -16,7 +16,7 @@
 
 #include "engine/service/keys/write_path.h"
 
-enum { UNDO_RETRY_MS = 100 };
+enum { UNDO_RETRY_MS = 100 }; // so that a refused removal is not repeated in each turn
 
 RB_HEAD(undo_index, undo_id);
 TAILQ_HEAD(undo_queue, undo_entry);
