@@ -573,8 +573,10 @@ static bool load(const struct settings_source *source,
     }
     settings->is_adopt = settings->is_adopt || source->is_adopt;
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
-    choose_memory(settings);
-    choose_threads(settings);
+    if (!source->is_client) { // the control groups can take hundreds of files to read
+        choose_memory(settings);
+        choose_threads(settings);
+    }
     choose_limits(source, value_bytes, history_bytes, settings);
     CHECK(settings->node_index < settings->node_count);
     return true;
