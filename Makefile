@@ -152,7 +152,9 @@ COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CPPFLAGS) $(CFLAGS)$(if $(filter -flto
 # The program and libconsens share their objects. Only the functions of client.h are visible.
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
-LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
+# At each start, the loader searches the libraries in this order for thousands of symbols. Most are
+# in libcrypto and libc.
+LIBS    := $(if $(STATIC),,-lcrypto -lc) -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
     -lyaml -lcrypt $(if $(STATIC),$(STATIC) -Xlinker --wrap=_IO_new_fopen) -lpthread -lm
 
 # `make run` and `make demo` report each fifth of the build, not each file.
