@@ -22,6 +22,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <openssl/crypto.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -213,6 +214,12 @@ static int run_command(const struct cli_command *command, int argc, char **argv)
                       command->run == cli_run_etcd;
     out_of_memory_install(runs_nodes);
     crash_install();
+    if (command->run == nullptr || command->run == cli_run_snapshot) {
+        // A TLS client uses neither table, and they are a fifth of the work of its first request.
+        (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS |
+                                      OPENSSL_INIT_NO_LOAD_CRYPTO_STRINGS,
+                                  nullptr);
+    }
     int code = command->run != NULL ? command->run(argc, argv)
                                     : cli_run_client(command, argc, argv);
     if (code == CLI_SHOW_HELP) {
