@@ -14,6 +14,9 @@
 /*
  * Adds them to the context. Other distributions' paths are tried only if OpenSSL's own are absent,
  * and neither SSL_CERT_FILE nor SSL_CERT_DIR is set. Without any CAs, each verification fails.
+ *
+ * Parsing the bundle of all CAs takes longer than several commands, so that waits for a certificate
+ * which neither the context's other CAs nor the system's directory of CAs can verify.
  */
 void system_cas_trust(SSL_CTX *context);
 

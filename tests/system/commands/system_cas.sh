@@ -44,3 +44,6 @@ is '... in place of the bundle' refused "$(SSL_CERT_FILE=other.pem verdict $arch
 is '... unless it is empty' trusted "$(SSL_CERT_FILE='' verdict $arch=ca.pem)"
 is 'so does SSL_CERT_DIR' trusted "$(SSL_CERT_DIR=hashed verdict $arch=other.pem)"
 is '... in place of the bundle' refused "$(SSL_CERT_DIR=empty verdict $arch=ca.pem)"
+is 'the bundle counts beside a directory' trusted "$(SSL_CERT_DIR=empty SSL_CERT_FILE=ca.pem verdict)"
+openssl x509 -in ca.pem -addreject serverAuth -trustout -out rejected.pem
+is 'its distrust wins over the directory' refused "$(SSL_CERT_DIR=hashed SSL_CERT_FILE=rejected.pem verdict)"
