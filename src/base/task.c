@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 
 enum task_state {
     IDLE,
@@ -18,6 +19,8 @@ enum task_state {
 
 struct task {
     atomic_int state;
+    pthread_mutex_t lock; // so that no thread signals after task_destroy()
+    int signal;           // an eventfd, or -1
     task_run *run;
     int error;
     max_align_t data[];
@@ -27,15 +30,40 @@ struct task *task_new(task_run *run, size_t data_bytes)
 {
     struct task *task = alloc_zeroed(1, sizeof *task + data_bytes);
     task->run = run;
+    task->signal = -1;
+    CHECK(pthread_mutex_init(&task->lock, nullptr) == 0);
     return task;
+}
+
+void task_set_signal(struct task *task, int descriptor)
+{
+    task->signal = descriptor;
+}
+
+static void release(struct task *task)
+{
+    CHECK(pthread_mutex_destroy(&task->lock) == 0);
+    free(task);
+}
+
+/* Sets the state DONE or ABANDONED, and returns the previous one. */
+static int end(struct task *task, enum task_state state)
+{
+    CHECK(pthread_mutex_lock(&task->lock) == 0);
+    const int before = atomic_exchange(&task->state, (int)state);
+    if (state == DONE && before == RUNNING && task->signal >= 0) {
+        CHECK(eventfd_write(task->signal, 1) == 0);
+    }
+    CHECK(pthread_mutex_unlock(&task->lock) == 0);
+    return before;
 }
 
 void task_destroy(struct task **task_slot)
 {
     struct task *task = *task_slot;
     *task_slot = NULL;
-    if (task != NULL && atomic_exchange(&task->state, ABANDONED) != RUNNING) {
-        free(task);
+    if (task != NULL && end(task, ABANDONED) != RUNNING) {
+        release(task);
     }
 }
 
@@ -49,8 +77,8 @@ static void *run(void *context)
     struct task *task = context;
     thread_set_name("task");
     task->run(task->data);
-    if (atomic_exchange(&task->state, DONE) == ABANDONED) {
-        free(task);
+    if (end(task, DONE) == ABANDONED) {
+        release(task);
     }
     return NULL;
 }
@@ -72,7 +100,7 @@ void task_start(struct task *task)
     int error = pthread_create(&thread, &attributes, run, task);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0) {
-        atomic_store(&task->state, DONE);
+        (void)end(task, DONE);
     }
     task->error = error;
     (void)pthread_attr_destroy(&attributes);

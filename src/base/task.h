@@ -20,6 +20,11 @@ typedef void task_run(void *data);
  */
 struct task *task_new(task_run *run, size_t data_bytes);
 void task_destroy(struct task **task);
+/*
+ * The task writes to this eventfd whenever its result is available, but not after task_destroy().
+ * Call it while the task is not running.
+ */
+void task_set_signal(struct task *task, int descriptor);
 /* The owner may use the data, but not between task_start() and task_take(). */
 void *task_data(struct task *task);
 

@@ -18,7 +18,6 @@ enum {
     THREADS = 3,            // ours and libzmq's
     MESSAGES_PER_TURN = 1000,
     ITEMS_MAX = 1 + 2 * LINKS_MAX,
-    LOOKUP_POLL_MS = 10,
 };
 
 /* ---- the I/O thread ---------------------------------------------------------------- */
@@ -94,9 +93,8 @@ static bool take_event(struct calls *calls,
     if (event->kind == TRANSPORT_READY) {
         link->state = LINK_READY;
         link->failure_count = 0;
-        return true;
     }
-    if (event->kind == TRANSPORT_RESPONSE) {
+    if (event->kind == TRANSPORT_READY || event->kind == TRANSPORT_RESPONSE) {
         const bool is_valid = take_responses(calls, index, event->response, now_ms);
         link->error = is_valid ? "" : "its response is malformed";
         return is_valid;
@@ -245,9 +243,6 @@ static int begin_sleep(struct consens_client *client)
     uint64_t until_ms = client_next_ms(client);
     uint64_t now_ms = clock_now_ms(); // callbacks may have taken long
     uint64_t wait_ms = minus(until_ms, now_ms);
-    if (links_are_resolving(&client->calls->links) && wait_ms > LOOKUP_POLL_MS) {
-        wait_ms = LOOKUP_POLL_MS;
-    }
     client_lock(client);
     wait_ms = client->is_woken ? 0 : wait_ms;
     client->is_polling = wait_ms > 0;
@@ -349,6 +344,7 @@ static bool start(struct consens_client *client,
         return error_set(out_error, "%s", shortage);
     }
     client->calls->links.credential = *credential;
+    client->calls->links.wake_descriptor = client->wake_descriptor;
     atomic_store(&client->discovers, discovery_is_allowed());
     if (!links_await_address(&client->calls->links, out_error)) {
         return false;

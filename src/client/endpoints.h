@@ -27,8 +27,10 @@ struct endpoint {
     struct address address;    // may be a host name
     endpoint_locator *locate;  // NULL: `address` is the client port
     const char *advice;        // a constant sentence that follows its error; or NULL
-    bool has_credential;       // for `locate`: the port must speak CURVE
-    bool is_located_again;     // for `locate`: an earlier result has led nowhere
+    uint64_t probed_ms;    // when the process began to ask its URLs; 0: the client begins
+    bool has_path;         // a proxy serves the node under it
+    bool has_credential;   // for `locate`: the port must speak CURVE
+    bool is_located_again; // for `locate`: an earlier result has led nowhere
     // For the addresses of `locate` that do not begin with tcp://; NULL: it must give none.
     const struct transport *transport;
     bool needs_transport; // for `locate`: it must give no client port

@@ -15,7 +15,8 @@ enum {
     DOUBLINGS_MAX = 5,
     QUEUE_MESSAGES = 2 * CONSENS_IN_FLIGHT_MAX, // some belong to cancelled requests
     ZAP_DENIED = 400,
-    EVENTS = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED |
+    EVENTS = ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
+             ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED |
              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
              ZMQ_EVENT_HANDSHAKE_FAILED_AUTH,
 };
@@ -117,6 +118,7 @@ void link_connect(struct link *link, void *zmq_context, uint64_t now_ms)
     }
     link->zmq_context = zmq_context;
     link->keys_tried = 0;
+    link->is_accepted = false;
     if (!dial(link, now_ms)) {
         link_fail(link, link->error, now_ms);
         return;
@@ -252,7 +254,8 @@ static bool poll_greeting(struct link *link, uint64_t now_ms)
     // The events come first, so that all bytes of a closed connection are read below.
     for (struct event event = take_event(link); event.kind != 0;
          event = take_event(link)) {
-        is_over = is_over || event.kind != ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
+        is_over = is_over || (event.kind != ZMQ_EVENT_CONNECTED &&
+                              event.kind != ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
     }
     enum greeting_result greeting = greeting_poll(&link->greeting, link->dealer);
     return (greeting == GREETING_PENDING && !is_over) || explain(link, greeting);
@@ -292,6 +295,8 @@ bool link_poll(struct link *link, uint64_t now_ms)
             link->failure_count = 0;
             link->error = "";
             link->denial = LINK_NOT_DENIED;
+        } else if (event.kind == ZMQ_EVENT_CONNECTED) {
+            link->is_accepted = true;
         } else if (event.kind != ZMQ_EVENT_MONITOR_STOPPED) {
             return handle_failure(link, event, now_ms);
         }

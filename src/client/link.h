@@ -102,6 +102,7 @@ struct link {
     struct client_credential *credential; // shared by all links
     uint32_t key_index;                   // of the credential's keys: the one in use
     uint32_t keys_tried;                  // without success, in this attempt
+    bool is_accepted;                     // TCP has connected, in this attempt
     bool is_asking; // `dealer` is a stream socket that reads the greeting
     struct greeting greeting;
     uint32_t socket_count; // makes the monitor's name unique: libzmq frees it late

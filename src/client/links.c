@@ -10,16 +10,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 enum {
     FIRST_LOOKUP_MS = 500, // after that, requests wait for the name server
-    LOOKUP_PAUSE_MS = 500,
+    LOOKUP_PAUSE_MS = 500, // spares the name server and the URL while a node is down
+    // Of the lookups of further URLs:
+    DEFERRAL_MS = 25, // while the first is silent; they still end within its head start
+    LONG_DEFERRAL_MS = 1000, // once it has responded; most commands end sooner
     // A learned name may exist only in the nodes' network, so its pause doubles up to 8 s.
     MISS_DOUBLINGS_MAX = 4,
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
     HEAD_START_MS = 50,      // likewise for a link, once addresses have been learned
     // Of a client port before the transport, beyond twice the time of the URL's lookup.
     DIRECT_HEAD_START_MS = 100,
+    FILTERED_HEAD_START_MS = 10, // while not even TCP has connected
     // Between two questions for a node's cluster:
     IDENTITY_PAUSE_MS = 50,     // it is starting, or has no cluster yet
     IDENTITY_SILENCE_MS = 1000, // it has not responded, or refuses the credential
@@ -48,12 +53,18 @@ set_endpoint(struct links *links, struct host_name *name, const struct endpoint 
 {
     bool is_url = endpoint->locate != NULL;
     bool is_name = is_url || endpoint->address.name[0] != '\0';
+    const uint64_t now_ms = clock_now_ms();
+    const uint64_t since_ms = endpoint->probed_ms != 0 ? endpoint->probed_ms : now_ms;
+    // With a path, its host and port do not tell the survey which node it is (is_among()).
+    const bool may_wait = is_url && name != links->names && !endpoint->has_path;
     *name = (struct host_name){.endpoint = *endpoint,
                                .task = is_name ? host_new(endpoint) : NULL,
                                .first = name->first,
                                .count = name->count,
                                .must_look_up = is_name,
-                               .awaited_ms = is_url ? clock_now_ms() : 0};
+                               .due_ms = may_wait ? now_ms + DEFERRAL_MS : 0,
+                               .awaited_ms = is_url ? since_ms : 0};
+    links->address_count += is_url ? 1 : 0;
     for (uint32_t i = 0; i < name->count; i++) {
         struct link *link = &links->items[name->first + i];
         *link = (struct link){.endpoint = name->endpoint.name,
@@ -80,6 +91,7 @@ static struct host_name *add_name(struct links *links, uint32_t link_count)
 
 bool links_init(struct links *links, const struct endpoints *endpoints)
 {
+    links->wake_descriptor = -1;
     links->zmq_context = open_context();
     if (links->zmq_context == NULL) {
         return false;
@@ -113,6 +125,22 @@ void links_fini(struct links *links)
 
 /* ---- names ------------------------------------------------------------------------- */
 
+static void
+start_lookup(const struct links *links, struct host_name *name, uint64_t now_ms)
+{
+    // While the first URL is silent, all head starts run together. A later lookup gets its own.
+    if (name->awaited_ms != 0 && links->names[0].awaited_ms == 0) {
+        name->awaited_ms = now_ms;
+    }
+    name->must_look_up = false;
+    name->is_resolving = true;
+    name->started_ms = now_ms;
+    name->due_ms = now_ms + ((uint64_t)LOOKUP_PAUSE_MS
+                             << smaller(name->miss_count, MISS_DOUBLINGS_MAX));
+    task_set_signal(name->task, links->wake_descriptor);
+    task_start(name->task);
+}
+
 /* Starts the lookups that are due. Returns when the next one is due. */
 static uint64_t look_up(struct links *links, uint64_t now_ms)
 {
@@ -126,13 +154,33 @@ static uint64_t look_up(struct links *links, uint64_t now_ms)
             again_ms = smaller(again_ms, name->due_ms);
             continue;
         }
-        name->must_look_up = false;
-        name->is_resolving = true;
-        name->due_ms = now_ms + ((uint64_t)LOOKUP_PAUSE_MS
-                                 << smaller(name->miss_count, MISS_DOUBLINGS_MAX));
-        task_start(name->task);
+        start_lookup(links, name, now_ms);
     }
     return again_ms;
+}
+
+static bool is_deferred(const struct host_name *name)
+{
+    return name->awaited_ms != 0 && !name->is_resolving;
+}
+
+void links_hurry(struct links *links, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < links->given_name_count; i++) {
+        struct host_name *name = &links->names[i];
+        if (is_deferred(name)) {
+            start_lookup(links, name, now_ms);
+        }
+    }
+}
+
+static void defer_longer(struct links *links)
+{
+    for (uint32_t i = 0; i < links->given_name_count; i++) {
+        if (is_deferred(&links->names[i])) {
+            links->names[i].due_ms = clock_now_ms() + LONG_DEFERRAL_MS;
+        }
+    }
 }
 
 static bool has_address(const struct host *host, const char *address)
@@ -197,6 +245,7 @@ bool links_take_names(struct links *links)
         }
         is_any = true;
         name->is_resolving = false;
+        links->address_count -= name->awaited_ms != 0 ? 1 : 0;
         name->awaited_ms = 0;
         name->is_down = host.is_down;
         memcpy(name->error, host.error, sizeof name->error);
@@ -205,16 +254,18 @@ bool links_take_names(struct links *links)
             name->tags = host.tags;
             name->located_ms = host.located_ms;
             name->miss_count = 0;
+            defer_longer(links);
         } else {
             bool is_new = links->items[name->first].address[0] == '\0';
             name->miss_count += i >= links->given_name_count && is_new ? 1 : 0;
             name->must_look_up = true; // the known addresses stay in use meanwhile
+            links_hurry(links, clock_now_ms());
         }
     }
     return is_any;
 }
 
-bool links_are_resolving(const struct links *links)
+static bool is_any_resolving(const struct links *links)
 {
     bool is_any = false;
     for (uint32_t i = 0; i < links->name_count; i++) {
@@ -223,19 +274,31 @@ bool links_are_resolving(const struct links *links)
     return is_any;
 }
 
+static bool has_any_address(const struct links *links)
+{
+    bool is_any = false;
+    for (uint32_t i = 0; i < links->count; i++) {
+        is_any = is_any || links->items[i].address[0] != '\0';
+    }
+    return is_any;
+}
+
 bool links_await_address(struct links *links, struct error *out_error)
 {
-    uint64_t until_ms = clock_now_ms() + FIRST_LOOKUP_MS;
-    (void)look_up(links, clock_now_ms());
-    while (links->address_count == 0 && links_are_resolving(links)) {
+    const uint64_t until_ms = clock_now_ms() + FIRST_LOOKUP_MS;
+    uint64_t again_ms = look_up(links, clock_now_ms());
+    while (!has_any_address(links) && is_any_resolving(links)) {
         if (clock_now_ms() >= until_ms) {
             return true;
         }
-        if (!links_take_names(links)) {
-            (void)poll(NULL, 0, 1);
-        }
+        eventfd_t ignored = 0;
+        (void)poll(&(struct pollfd){.fd = links->wake_descriptor, .events = POLLIN}, 1,
+                   (int)minus(smaller(again_ms, until_ms), clock_now_ms()));
+        (void)eventfd_read(links->wake_descriptor, &ignored);
+        (void)links_take_names(links);
+        again_ms = look_up(links, clock_now_ms());
     }
-    bool may_work = links->address_count > 0;
+    bool may_work = has_any_address(links);
     for (uint32_t i = 0; i < links->name_count; i++) {
         may_work = may_work || links->names[i].is_down;
     }
@@ -395,7 +458,9 @@ static bool is_needless(const struct links *links, uint32_t index)
 static uint64_t direct_head_start_ms(const struct host_name *name,
                                      const struct link *link)
 {
-    return (link->state == LINK_READY ? LINK_CONNECT_MS : DIRECT_HEAD_START_MS) +
+    return (link->state == LINK_READY ? LINK_CONNECT_MS
+            : link->is_accepted       ? DIRECT_HEAD_START_MS
+                                      : FILTERED_HEAD_START_MS) +
            2 * (uint64_t)name->located_ms;
 }
 
@@ -507,6 +572,9 @@ bool links_choose(struct links *links,
         if (links_is_learned(links, index) && is_former(links, index)) {
             continue;
         }
+        if (is_deferred(&links->names[endpoint_index_of(links, index)])) {
+            links_hurry(links, now_ms); // the earlier endpoints have had their turn
+        }
         const uint64_t standby_ms =
             link_has_transport(link) ? standby_until_ms(links, index, now_ms) : 0;
         if (now_ms < standby_ms) {
@@ -562,6 +630,7 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
     link_fail(link, link->error, now_ms);
     link->failure_number = ++links->failure_count;
     struct host_name *name = &links->names[endpoint_index_of(links, index)];
+    links_hurry(links, now_ms);
     name->must_look_up = name->task != NULL;
 }
 

@@ -9,6 +9,9 @@
  * A URL may have a link with a transport besides those to client ports. That link stands by: it is
  * used only if they have never worked, and once they have failed or had their head start.
  *
+ * Only the first URL is looked up at once, because a TLS handshake costs more than most commands.
+ * The others follow when it is slow, when the client needs them, or after a second.
+ *
  * Thread: the client's I/O thread, once it has started.
  */
 #ifndef CONSENS_CLIENT_LINKS_H
@@ -35,7 +38,8 @@ struct host_name { // an endpoint, and the lookup of its host name or URL
     bool must_look_up;   // a link has failed, or no address is known
     bool is_resolving;   // the task is running
     uint64_t due_ms;     // of the next lookup
-    uint64_t awaited_ms; // when the first lookup of a URL began; 0: none is running
+    uint64_t started_ms; // of the last one
+    uint64_t awaited_ms; // since when a URL's first result is outstanding; 0: it is not
     char error[HOST_ERROR_BYTES]; // of the last lookup; "": none
     bool is_down;                 // see struct host
     struct node_tags tags;        // likewise
@@ -46,13 +50,14 @@ struct host_name { // an endpoint, and the lookup of its host name or URL
 
 struct links {
     void *zmq_context;
+    int wake_descriptor; // an eventfd that each lookup signals at its end; or -1
     struct host_name names[CONSENS_ENDPOINTS_MAX + LEARNED_MAX];
     uint32_t name_count;
     uint32_t given_name_count;
     struct link *items; // in the order of the names
     uint32_t count;
     uint32_t given_count;                // links of the given endpoints
-    uint32_t address_count;              // links that have an address
+    uint32_t address_count;              // links with an address, and awaited URLs
     uint32_t preferred;                  // is tried first
     struct client_credential credential; // set before the first connection
     uint64_t failure_count;              // of all links
@@ -68,8 +73,8 @@ void links_fini(struct links *links);
 bool links_await_address(struct links *links, struct error *out_error);
 /* Collects the finished lookups. Returns true if there were any. */
 bool links_take_names(struct links *links);
-/* True while a lookup runs: links_take_names() must then be polled. */
-bool links_are_resolving(const struct links *links);
+/* Starts the first lookups of URLs that have been deferred. */
+void links_hurry(struct links *links, uint64_t now_ms);
 
 /* Replaces the learned endpoints. One that equals a given endpoint is left out. */
 void links_learn(struct links *links, const struct endpoints *learned);

@@ -98,8 +98,9 @@ static void count_link(const struct link_survey *survey,
                (has_tag || link->listed_in == cluster)) {
         tally->agreed_count++;
     } else if (link->address[0] == '\0') {
+        links_hurry(links, now_ms);
         const uint64_t since_ms =
-            name->awaited_ms != 0 ? name->awaited_ms : survey->started_ms;
+            name->awaited_ms != 0 ? name->started_ms : survey->started_ms;
         const bool is_pending = name->is_resolving && name->error[0] == '\0';
         tally->silent_ms = larger(tally->silent_ms, is_pending ? since_ms : 0);
     } else {

@@ -12,7 +12,7 @@
 #include "client/link.h"
 
 enum transport_event_kind {
-    TRANSPORT_READY,
+    TRANSPORT_READY, // with the response to `endpoints`, whose id is IDENTITY_ID
     TRANSPORT_RESPONSE,
     TRANSPORT_UNSENT, // the request has certainly had no effect
     TRANSPORT_LOST,   // no further response to it will come

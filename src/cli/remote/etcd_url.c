@@ -19,15 +19,18 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 enum {
     PATIENCE_MS = 10 * 1000,
     HEAD_START_MS = 250, // of a node before the next one, as in libconsens
+    DEFERRAL_MS = 25,    // of the probe at the other endpoints; likewise
     // For the other nodes to name their clusters; the brief time applies once most of them agree.
     COMPARE_MS = 500,
     COMPARE_BRIEF_MS = 50,
     CLUSTER_ID_BYTES = 24,
-    POLL_MS = 1,
+    POLL_MS = 1, // only if no eventfd can be opened
 };
 
 static const char TLS_ADVICE[] =
@@ -104,6 +107,9 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
         request.address.ip = found.ips[i];
         request.address.name[0] = '\0';
         outcome = fetch_get(&request, out, &reason);
+        if (url->probed_ms != 0) {
+            url_note_probe(&request, out, url->probed_ms);
+        }
     }
     (void)error_set(
         out_why, "%s: %s%s", endpoint->name, reason.text,
@@ -313,69 +319,101 @@ static void look(void *data)
     json_decref(response.body);
 }
 
-/* Returns NULL while the task runs. */
-static const struct observation *take(struct task *task, const struct observation **seen)
+struct probe {
+    struct task *tasks[CONSENS_ENDPOINTS_MAX];
+    const struct observation *seen[CONSENS_ENDPOINTS_MAX]; // those that are complete
+    uint32_t count;
+    uint32_t started_count;
+    int signal; // an eventfd for the tasks
+};
+
+/* Returns NULL until the task has ended. */
+static const struct observation *take(struct probe *probe, uint32_t index)
 {
     int error = 0;
-    if (*seen == NULL && task_take(task, &error)) {
-        *seen = task_data(task);
+    if (probe->seen[index] == NULL && task_take(probe->tasks[index], &error)) {
+        probe->seen[index] = task_data(probe->tasks[index]);
     }
-    return *seen;
+    return probe->seen[index];
+}
+
+static void start_tasks(struct probe *probe, uint32_t count)
+{
+    while (probe->started_count < count) {
+        task_start(probe->tasks[probe->started_count++]);
+    }
+}
+
+/* Sleeps until a task ends. It returns at `until_ms`, unless that has passed. */
+static void await_task(const struct probe *probe, uint64_t until_ms, uint64_t now_ms)
+{
+    eventfd_t ignored = 0;
+    const int wait_ms = now_ms < until_ms ? (int)(until_ms - now_ms) : -1;
+    (void)poll(&(struct pollfd){.fd = probe->signal, .events = POLLIN}, 1,
+               probe->signal >= 0 ? wait_ms : POLL_MS);
+    (void)eventfd_read(probe->signal, &ignored);
 }
 
 /*
  * Waits for the first node of consens in the list, but skips those that hang. Returns its index, or
- * `count` if there is none. `out_seen` gets the observations that are complete.
+ * `count` if there is none.
  */
-static uint32_t
-await_node(struct task **tasks, uint32_t count, const struct observation **out_seen)
+static uint32_t await_node(struct probe *probe)
 {
-    const uint64_t patient_until_ms = clock_now_ms() + HEAD_START_MS;
-    for (;; (void)poll(NULL, 0, POLL_MS)) {
+    const uint64_t since_ms = clock_now_ms();
+    start_tasks(probe, 1);
+    await_task(probe, since_ms + DEFERRAL_MS, since_ms);
+    const struct observation *first = take(probe, 0);
+    if (first != nullptr && first->server == SERVER_NATIVE_PORT) {
+        return 0;
+    }
+    start_tasks(probe, probe->count);
+    for (;;) {
+        const uint64_t now_ms = clock_now_ms();
         bool is_pending = false;
-        for (uint32_t i = 0; i < count; i++) {
-            enum server server = take(tasks[i], &out_seen[i]) != NULL
-                                     ? out_seen[i]->server
-                                     : SERVER_SILENT;
+        for (uint32_t i = 0; i < probe->count; i++) {
+            const struct observation *seen = take(probe, i);
+            enum server server = seen != NULL ? seen->server : SERVER_SILENT;
             // For a native port, libconsens gives the head start.
-            bool may_pass =
-                !is_pending || clock_now_ms() >= patient_until_ms ||
-                (server == SERVER_NATIVE_PORT && out_seen[i]->outcome == FETCH_OK);
+            bool may_pass = !is_pending || now_ms >= since_ms + HEAD_START_MS ||
+                            (server == SERVER_NATIVE_PORT && seen->outcome == FETCH_OK);
             if (server >= SERVER_NATIVE_PORT && may_pass) {
                 return i;
             }
-            is_pending = is_pending || out_seen[i] == NULL;
+            is_pending = is_pending || seen == NULL;
         }
         if (!is_pending) {
-            return count;
+            return probe->count;
         }
+        await_task(probe, since_ms + HEAD_START_MS, now_ms);
     }
 }
 
 /* Returns a node of another cluster than that of `node`, or NULL. Like client/survey.h. */
 static const struct observation *find_stranger(const struct observation *node,
-                                               struct task **tasks,
-                                               const struct observation **seen)
+                                               struct probe *probe)
 {
-    const uint32_t count = node->url.endpoints.count;
     const uint64_t since_ms = clock_now_ms();
-    for (; node->cluster_id[0] != '\0'; (void)poll(NULL, 0, POLL_MS)) {
+    while (node->cluster_id[0] != '\0') {
         uint32_t agreed_count = 0;
         bool is_pending = false;
-        for (uint32_t i = 0; i < count; i++) {
-            if (take(tasks[i], &seen[i]) == NULL) {
+        for (uint32_t i = 0; i < probe->count; i++) {
+            const struct observation *seen = take(probe, i);
+            if (seen == NULL) {
                 is_pending = true;
-            } else if (strcmp(seen[i]->cluster_id, node->cluster_id) == 0) {
+            } else if (strcmp(seen->cluster_id, node->cluster_id) == 0) {
                 agreed_count++;
-            } else if (seen[i]->cluster_id[0] != '\0') {
-                return seen[i];
+            } else if (seen->cluster_id[0] != '\0') {
+                return seen;
             }
         }
-        if (!is_pending ||
-            clock_now_ms() - since_ms >=
-                (2 * agreed_count > count ? COMPARE_BRIEF_MS : COMPARE_MS)) {
+        const uint64_t now_ms = clock_now_ms();
+        const uint64_t until_ms =
+            since_ms + (2 * agreed_count > probe->count ? COMPARE_BRIEF_MS : COMPARE_MS);
+        if (!is_pending || now_ms >= until_ms) {
             break;
         }
+        await_task(probe, until_ms, now_ms);
     }
     return NULL;
 }
@@ -437,28 +475,31 @@ static int select_node(struct etcd_url *url,
 }
 
 /*
- * Finds out whether the endpoints serve etcd's API. It asks all at once, so that those that hang do
- * not add up. The probe carries no credential, so only later requests verify the certificate.
+ * Finds out whether the endpoints serve etcd's API. Unless the first one soon turns out to be a native
+ * port, it asks all at once, so that those that hang do not add up. The probe carries no credential,
+ * so only later requests verify the certificate.
  * `is_meant`: the user clearly wants a client URL, so silence is an error, and no reason to try the
  * native port.
  */
-static int probe(struct etcd_url *url, bool is_meant)
+static int run_probe(struct etcd_url *url, bool is_meant)
 {
     const uint32_t count = url->endpoints.count;
-    struct task *tasks[CONSENS_ENDPOINTS_MAX] = {0};
-    const struct observation *seen[CONSENS_ENDPOINTS_MAX] = {0};
+    struct probe probe = {.count = count,
+                          .signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+    const struct observation *const *seen = probe.seen;
     for (uint32_t i = 0; i < count; i++) {
-        tasks[i] = task_new(look, sizeof(struct observation));
-        struct observation *observation = task_data(tasks[i]);
+        probe.tasks[i] = task_new(look, sizeof(struct observation));
+        struct observation *observation = task_data(probe.tasks[i]);
         observation->url = *url;
         observation->url.index = i;
+        observation->url.probed_ms = clock_now_ms();
         (void)error_set(&observation->why, "%s: no thread could be started for it",
                         url->endpoints.items[i].name);
-        task_start(tasks[i]);
+        task_set_signal(probe.tasks[i], probe.signal);
     }
-    uint32_t index = await_node(tasks, count, seen);
+    uint32_t index = await_node(&probe);
     const struct observation *stranger =
-        index < count ? find_stranger(seen[index], tasks, seen) : NULL;
+        index < count ? find_stranger(seen[index], &probe) : NULL;
     int code =
         stranger != NULL ? refuse_two_clusters(url, seen[index], stranger) : CLI_OK;
     if (code == CLI_OK) {
@@ -466,8 +507,9 @@ static int probe(struct etcd_url *url, bool is_meant)
                              : give_up(url, seen, is_meant);
     }
     for (uint32_t i = 0; i < count; i++) {
-        task_destroy(&tasks[i]);
+        task_destroy(&probe.tasks[i]);
     }
+    (void)close(probe.signal);
     url->request.patience_ms = PATIENCE_MS;
     url->request.verifies = !url->remote->tls.trusts_any;
     return code;
@@ -488,7 +530,7 @@ int etcd_url_open(const struct remote *remote, struct etcd_url *out)
     if (!sources_check_filled(&remote->target, &later) || !prepare(remote, list, out)) {
         return CLI_CONTINUE;
     }
-    int code = probe(out, own.endpoints == NULL || out->request.certificate != NULL);
+    int code = run_probe(out, own.endpoints == NULL || out->request.certificate != NULL);
     if (code == CLI_OK || (code == CLI_CONTINUE && own.endpoints == NULL)) {
         code = find_credential(out);
     }
@@ -529,8 +571,8 @@ int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd
                    out->request.authority != remote->target.ca;
     out->only_reads = true;
     out->request.patience_ms = (uint32_t)smaller(patience_ms, FETCH_PATIENCE_MS);
-    int code = probe(out, has_tls && (url_lacks_scheme(&out->endpoints.items[0]) ||
-                                      !target_is_usable(&remote->target)));
+    int code = run_probe(out, has_tls && (url_lacks_scheme(&out->endpoints.items[0]) ||
+                                          !target_is_usable(&remote->target)));
     return code == CLI_OK ? find_credential(out) : code;
 }
 

@@ -29,6 +29,7 @@ struct etcd_url {
     const struct remote *remote;
     struct endpoints endpoints;
     uint32_t index;        // of the endpoint in use
+    uint64_t probed_ms;    // when the probe began; only in its tasks
     bool only_reads;       // it is from etcd_url_find(), so no outcome is unknown
     bool has_two_clusters; // the error was printed, but `status` goes on
     struct fetch_request request;

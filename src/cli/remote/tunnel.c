@@ -1,7 +1,8 @@
 /*
  * tunnel.c - the transport of tunnel.h. A carrier is a thread with one HTTP request at a time.
  * It hands each event to the client's I/O thread and waits until that has dealt with it, so a slow
- * reader holds back the node.
+ * reader holds back the node. It is idle as soon as it hands over a request's last event: the next
+ * request often follows at once, and would otherwise need another connection.
  */
 #include "cli/remote/tunnel.h"
 
@@ -9,6 +10,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "cli/remote/gateway.h"
+#include "client/links.h"
 #include "protocol/wire/client_request.h"
 #include "protocol/wire/client_response.h"
 #include "protocol/wire/endpoints.h"
@@ -42,8 +44,8 @@ struct carrier {
     uint32_t operation;
     uint32_t patience_ms;
     // Its own:
-    struct cs_buffer input; // the beginning of a frame
-    bool has_response;
+    struct cs_buffer input;    // the beginning of a frame
+    struct cs_buffer response; // the only one, unless the request is a watch
     bool is_garbled;
 };
 
@@ -82,13 +84,20 @@ static void await_change(struct carrier *carrier)
     CHECK(pthread_cond_wait(&carrier->changed, &carrier->tunnel->lock) == 0);
 }
 
-static void hand_over(struct carrier *carrier, struct transport_event event)
+static void hand_over(struct carrier *carrier, struct transport_event event, bool is_last)
 {
     struct tunnel *tunnel = carrier->tunnel;
     lock(tunnel);
     carrier->event = event;
     carrier->event.id = carrier->id;
     carrier->has_event = !carrier->is_cancelled;
+    if (is_last) {
+        eventfd_t ignored = 0;
+        (void)eventfd_read(carrier->connection.cancel, &ignored);
+        buffer_fini(&carrier->message);
+        carrier->is_busy = false;
+        carrier->is_cancelled = false;
+    }
     CHECK(eventfd_write(tunnel->signal, 1) == 0);
     while (carrier->has_event && !tunnel->is_closing) {
         await_change(carrier);
@@ -96,22 +105,35 @@ static void hand_over(struct carrier *carrier, struct transport_event event)
     unlock(tunnel);
 }
 
-/* The first response names the cluster, unless it is an error. False: it is no response. */
+static void finish(struct carrier *carrier, struct transport_event event)
+{
+    hand_over(carrier, event, true);
+}
+
+/* The first response names the cluster, unless it is an error. False: it is not expected. */
 static bool take_response(struct carrier *carrier, struct cs_view bytes)
 {
     struct tunnel *tunnel = carrier->tunnel;
     struct response response;
     struct endpoints_report report;
-    if (tunnel->is_open) {
-        carrier->has_response = true;
-        hand_over(carrier, (struct transport_event){.kind = TRANSPORT_RESPONSE,
-                                                    .response = bytes});
-    } else if (response_unpack(bytes, &response) && response.result.status == CS_OK &&
-               endpoints_report_unpack(response.result.value, &report)) {
-        carrier->has_response = true;
+    if (carrier->operation == OP_WATCH) {
+        hand_over(carrier,
+                  (struct transport_event){.kind = TRANSPORT_RESPONSE, .response = bytes},
+                  false);
+        return true;
+    }
+    if (carrier->response.bytes > 0) {
+        return false;
+    }
+    if (!tunnel->is_open) {
+        if (!response_unpack(bytes, &response) || response.result.status != CS_OK ||
+            !endpoints_report_unpack(response.result.value, &report)) {
+            return false;
+        }
         tunnel->cluster_tag = endpoints_tag_of(report.cluster);
     }
-    return carrier->has_response;
+    buffer_append(&carrier->response, bytes.data, bytes.bytes);
+    return true;
 }
 
 static bool take_frames(void *context, struct cs_view part)
@@ -156,7 +178,6 @@ post(struct carrier *carrier, struct fetch_response *out, struct error *out_reas
     request.patience_ms = carrier->patience_ms;
     request.sink = &sink;
     request.kept = &carrier->connection;
-    carrier->has_response = false;
     carrier->is_garbled = false;
     const enum fetch_outcome outcome = fetch_get(&request, out, out_reason);
     buffer_fini(&carrier->input);
@@ -172,8 +193,8 @@ static void hand_over_refusal(struct carrier *carrier,
     response_pack(&packed, &(struct response){.id = carrier->id,
                                               .result.status = status,
                                               .detail = view_of_text(detail->text)});
-    hand_over(carrier, (struct transport_event){.kind = TRANSPORT_RESPONSE,
-                                                .response = view_of_buffer(&packed)});
+    finish(carrier, (struct transport_event){.kind = TRANSPORT_RESPONSE,
+                                             .response = view_of_buffer(&packed)});
     buffer_fini(&packed);
 }
 
@@ -203,7 +224,7 @@ static void report_response(struct carrier *carrier,
         event.is_fatal = true;
         event.denial = status == CS_UNAUTHORIZED ? LINK_UNKNOWN_USER : LINK_DENIED;
     }
-    hand_over(carrier, event);
+    finish(carrier, event);
 }
 
 static void carry(struct carrier *carrier)
@@ -216,24 +237,29 @@ static void carry(struct carrier *carrier)
                                         tunnel->address, &tunnel->credential, &reason)
             ? post(carrier, &response, &reason)
             : FETCH_REFUSED;
-    if (carrier->has_response && !tunnel->is_open) {
-        tunnel->is_open = true;
-        hand_over(carrier, (struct transport_event){.kind = TRANSPORT_READY});
+    if (carrier->response.bytes > 0) {
+        const struct transport_event event = {
+            .kind = tunnel->is_open ? TRANSPORT_RESPONSE : TRANSPORT_READY,
+            .response = view_of_buffer(&carrier->response)};
+        if (!tunnel->is_open) {
+            tunnel->is_open = true;
+        }
+        finish(carrier, event);
     } else if (outcome != FETCH_OK) {
-        hand_over(
-            carrier,
-            (struct transport_event){
-                .kind = response.is_sent ? TRANSPORT_LOST : TRANSPORT_UNSENT,
-                .reason = reason.text,
-                .is_fatal = !response.is_sent || !tunnel->is_open,
-                .denial = outcome == FETCH_REFUSED ? LINK_DENIED : LINK_NOT_DENIED});
+        finish(carrier,
+               (struct transport_event){
+                   .kind = response.is_sent ? TRANSPORT_LOST : TRANSPORT_UNSENT,
+                   .reason = reason.text,
+                   .is_fatal = !response.is_sent || !tunnel->is_open,
+                   .denial = outcome == FETCH_REFUSED ? LINK_DENIED : LINK_NOT_DENIED});
     } else if (response.status != 200 || carrier->is_garbled || !tunnel->is_open) {
         report_response(carrier, &response);
-    } else if (!carrier->has_response || carrier->operation == OP_WATCH) {
-        hand_over(carrier, (struct transport_event){
-                               .kind = TRANSPORT_LOST,
-                               .reason = "the response has stalled or broken off"});
+    } else {
+        finish(carrier, (struct transport_event){
+                            .kind = TRANSPORT_LOST,
+                            .reason = "the response has stalled or broken off"});
     }
+    buffer_fini(&carrier->response);
     json_decref(response.body);
 }
 
@@ -249,12 +275,7 @@ static void *run(void *context)
         }
         unlock(tunnel);
         carry(carrier);
-        buffer_fini(&carrier->message);
         lock(tunnel);
-        eventfd_t ignored = 0;
-        (void)eventfd_read(carrier->connection.cancel, &ignored);
-        carrier->is_busy = false;
-        carrier->is_cancelled = false;
     }
     unlock(tunnel);
     fetch_disconnect(&carrier->connection);
@@ -267,7 +288,7 @@ static void *run(void *context)
 static struct carrier *find_idle(struct tunnel *tunnel)
 {
     for (uint32_t i = 0; i < tunnel->count; i++) {
-        if (!tunnel->carriers[i].is_busy) {
+        if (!tunnel->carriers[i].is_busy && !tunnel->carriers[i].has_event) {
             return &tunnel->carriers[i];
         }
     }
@@ -392,7 +413,8 @@ static void *open_tunnel(const struct link *link)
     tunnel->signal = signal;
     CHECK(pthread_mutex_init(&tunnel->lock, nullptr) == 0);
     struct cs_buffer packed = {};
-    client_request_pack(&packed, &(struct request){.command = {.op.number = OP_ENDPOINTS},
+    client_request_pack(&packed, &(struct request){.ticket = IDENTITY_ID,
+                                                   .command = {.op.number = OP_ENDPOINTS},
                                                    .timeout_ms = OPENING_MS});
     const bool is_sent = send_request(tunnel, view_of_buffer(&packed));
     buffer_fini(&packed);

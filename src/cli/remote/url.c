@@ -1,5 +1,6 @@
 #include "cli/remote/url.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "base/text.h"
@@ -8,13 +9,16 @@
 #include "protocol/wire/in_json.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 enum {
     ADVICE_BYTES = ADDRESS_TEXT_BYTES + 16,
     COMPARE_MS = 100,          // for a name's further addresses, once one has responded
+    PROBE_VALID_MS = 500,      // after that, a client asks the URL itself
     GRPC_INVALID_ARGUMENT = 3, // the etcd port's errors have gRPC's codes
     GRPC_NOT_FOUND = 5,
 };
@@ -238,6 +242,20 @@ static void choose_port(const struct endpoint *endpoint,
     add_port(*reached, port->port, host);
 }
 
+static void take_listeners(const struct endpoint *endpoint,
+                           const struct address *reached,
+                           const struct listeners *node,
+                           struct host *host)
+{
+    host->tags = node->tags;
+    if (!endpoint->needs_transport) {
+        choose_port(endpoint, reached, node, host);
+    }
+    if (endpoint->transport != nullptr) {
+        add_tunnel(endpoint, reached, host);
+    }
+}
+
 void url_take_response(const struct endpoint *endpoint,
                        const struct address *reached,
                        const struct fetch_response *response,
@@ -252,13 +270,7 @@ void url_take_response(const struct endpoint *endpoint,
     if (response->is_zeromq) {
         refuse(out_host, "it is not an HTTP port; if it is a client port, write tcp://");
     } else if (read_listeners(response->body, &node)) {
-        out_host->tags = node.tags;
-        if (!endpoint->needs_transport) {
-            choose_port(endpoint, reached, &node, out_host);
-        }
-        if (endpoint->transport != nullptr) {
-            add_tunnel(endpoint, reached, out_host);
-        }
+        take_listeners(endpoint, reached, &node, out_host);
     } else if (gateway_is_barred(response) && endpoint->transport != nullptr) {
         add_tunnel(endpoint, reached, out_host); // which reports that as a denial
     } else if (response->status == 404 && json_integer_value(code) == GRPC_NOT_FOUND) {
@@ -281,6 +293,62 @@ void url_take_response(const struct endpoint *endpoint,
     }
 }
 
+/* ---- the probe --------------------------------------------------------------------- */
+
+struct probe {
+    char url[ENDPOINT_BYTES];
+    struct address reached;
+    bool is_https;
+    struct listeners node;
+    uint64_t since_ms; // of the whole probe
+    uint64_t ended_ms;
+};
+
+static const struct probe *_Atomic probed; // is set once, and never freed
+
+void url_note_probe(const struct fetch_request *request,
+                    const struct fetch_response *response,
+                    uint64_t since_ms)
+{
+    const struct probe *none = nullptr;
+    struct probe *probe = alloc_zeroed(1, sizeof *probe);
+    *probe = (struct probe){.reached = request->address,
+                            .is_https = request->is_https,
+                            .since_ms = since_ms,
+                            .ended_ms = clock_now_ms()};
+    (void)snprintf(probe->url, sizeof probe->url, "%s", request->url);
+    if (request->certificate != nullptr ||
+        !read_listeners(response->body, &probe->node) ||
+        !atomic_compare_exchange_strong(&probed, &none, probe)) {
+        free(probe);
+    }
+}
+
+static const struct probe *find_recent_probe(void)
+{
+    const struct probe *probe = atomic_load(&probed);
+    return probe != nullptr && clock_now_ms() < probe->ended_ms + PROBE_VALID_MS
+               ? probe
+               : nullptr;
+}
+
+/* False: the URL must be asked. */
+static bool recall_probe(const struct endpoint *endpoint,
+                         const struct address *address,
+                         struct host *host)
+{
+    const struct probe *probe = find_recent_probe();
+    if (probe == nullptr || endpoint->is_located_again ||
+        strcmp(probe->url, endpoint->name) != 0 ||
+        probe->is_https != url_is_https(endpoint) ||
+        !address_has_same_ip(&probe->reached, address)) {
+        return false;
+    }
+    take_listeners(endpoint, address, &probe->node, host);
+    host->located_ms = (uint32_t)(probe->ended_ms - probe->since_ms);
+    return true;
+}
+
 /* ---- the request ------------------------------------------------------------------- */
 
 /* The client's threads block SIGPIPE. */
@@ -297,6 +365,9 @@ static void ask(const struct endpoint *endpoint,
     struct fetch_response response;
     struct error reason = {0};
     *out_host = (struct host){0};
+    if (recall_probe(endpoint, address, out_host)) {
+        return;
+    }
     if (fetch_get(&request, &response, &reason) == FETCH_OK) {
         url_take_response(endpoint, address, &response, out_host);
     } else if (response.lacks_tls) {
@@ -410,6 +481,9 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
                   scheme);
         return false;
     }
+    const struct probe *probe = find_recent_probe();
+    endpoint->probed_ms = probe != nullptr ? probe->since_ms : 0;
+    endpoint->has_path = path[strspn(path, "/")] != '\0';
     endpoint->locate = locate;
     return true;
 }

@@ -17,7 +17,7 @@
  *
  * HOST:PORT is such a URL too: https:// if the client has a token or the secret, or else http://.
  *
- * Thread: main only, except url_take_response().
+ * Thread: main only, except url_take_response() and url_note_probe().
  */
 #ifndef CONSENS_CLI_REMOTE_URL_H
 #define CONSENS_CLI_REMOTE_URL_H
@@ -39,5 +39,12 @@ void url_take_response(const struct endpoint *endpoint,
                        const struct address *reached,
                        const struct fetch_response *response,
                        struct host *out_host);
+/*
+ * Keeps a node's response to a probe of /-/live that began at `since_ms` (etcd_url.h), so that the
+ * command's client need not ask again. Only the first such response counts.
+ */
+void url_note_probe(const struct fetch_request *request,
+                    const struct fetch_response *response,
+                    uint64_t since_ms);
 
 #endif
