@@ -30,14 +30,25 @@ const struct store_shares *replica_shares(const struct replica *replica)
     return &replica->growth.shares;
 }
 
+/* The token that is named like the command's team. Most writes get there without a name. */
+static const struct user *find_team_token(const struct kv *kv,
+                                          const struct command *command)
+{
+    if (command->user == 0 || kv_level(kv) < LEVEL_AUTHORS) {
+        return NULL;
+    }
+    if (command->generation != 0) { // an account
+        const struct cs_view team = kv_team_of(kv, command);
+        return team.bytes > 0 ? kv_user_by_name(kv, team) : NULL;
+    }
+    const struct user *user = kv_user_by_id(kv, command->user);
+    return user != NULL && user->parent != NULL ? user->parent : user;
+}
+
 /* A quota is for keys and leases: a team that has used it up can still replace its child tokens. */
 static uint64_t find_quota(const struct kv *kv, const struct command *command)
 {
-    if (command->user == 0) {
-        return 0; // root and strangers have none
-    }
-    const struct cs_view team = kv_team_of(kv, command);
-    const struct user *user = team.bytes > 0 ? kv_user_by_name(kv, team) : NULL;
+    const struct user *user = find_team_token(kv, command);
     const uint32_t right = op_row_of(command->op.number)->right;
     const bool is_counted = right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
                             command->op.number == OP_LEASE_GRANT;

@@ -2,6 +2,7 @@
  * A user is one allocation: its links in the indexes, its struct user, and its record, into
  * which the views point. The record is saved and digested as it is.
  */
+#define _DEFAULT_SOURCE 1 // NOLINT(bugprone-reserved-identifier): htobe64
 #include "engine/kv/auth/users.h"
 
 #include "base/alloc.h"
@@ -10,6 +11,7 @@
 #include "engine/kv/records/record.h"
 #include "protocol/wire/user.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 enum {
@@ -61,9 +63,15 @@ users_find(const struct users *users, enum users_index index, struct cs_view key
     return stored == NULL ? NULL : &stored->user;
 }
 
+/* Each request asks several times, so this compares words. Big endian gives the tree's order. */
 const struct user *users_find_id(const struct users *users, uint64_t id)
 {
-    return users_find(users, USERS_BY_ID, view_of(&id, sizeof id));
+    const struct user_link *link = RB_ROOT(&users->trees[USERS_BY_ID]);
+    while (link != NULL && link->stored->user.id != id) {
+        link = htobe64(id) < htobe64(link->stored->user.id) ? RB_LEFT(link, links)
+                                                            : RB_RIGHT(link, links);
+    }
+    return link == NULL ? NULL : &link->stored->user;
 }
 
 static struct stored *find_after(const struct users *users, struct cs_view name)
