@@ -22,7 +22,7 @@
 
 enum {
     STEPS_MAX = 4 * PAXOS_MEMBERS_MAX, // changes in one run, as nodes may keep joining
-    RETRY_MS = 250,
+    RETRY_MS = 250, // after a refusal that may pass; it spares the cluster the attempts
     WAIT_MAX_MS = 24 * 60 * 60 * 1000,
 };
 

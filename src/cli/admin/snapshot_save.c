@@ -300,7 +300,7 @@ static uint64_t prune_for(const struct save *save, uint64_t bytes)
         uint64_t deadline_ms = clock_now_ms() + (has_room ? FREEING_MS_MAX : 0);
         while ((free_bytes = find_free_bytes(save)) < bytes &&
                clock_now_ms() < deadline_ms) {
-            (void)poll(NULL, 0, 10);
+            (void)poll(NULL, 0, 10); // no event reports free space
         }
     }
     return free_bytes;

@@ -30,6 +30,7 @@
 #define PATTERN  "consens-" DIGITS_2 DIGITS_6 "T" DIGITS_6 "Z.snapshot"
 #define FORMAT   "consens-%Y%m%dT%H%M%SZ.snapshot"
 
+// A name has the time in seconds, so only a second backup within one second waits.
 enum { NAME_BYTES = 48, NAME_TRIES = 50, NAME_PAUSE_MS = 100 };
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
 

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { KILL_INTERVAL_MS = 20 };
+enum { KILL_INTERVAL_MS = 20 }; // SIGKILL is repeated, as a process may fork meanwhile
 
 /* ---- signals ------------------------------------------------------------------------ */
 
