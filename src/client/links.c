@@ -487,6 +487,9 @@ static uint64_t standby_until_ms(struct links *links, uint32_t index, uint64_t n
 void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms)
 {
     struct link *link = &links->items[index];
+    if (is_deferred(&links->names[endpoint_index_of(links, index)])) {
+        links_hurry(links, now_ms);
+    }
     if (link->state == LINK_CLOSED && link->address[0] != '\0' &&
         now_ms >= link->due_ms && !is_former(links, index) &&
         !is_needless(links, index)) {
@@ -571,9 +574,6 @@ bool links_choose(struct links *links,
         const struct link *link = &links->items[index];
         if (links_is_learned(links, index) && is_former(links, index)) {
             continue;
-        }
-        if (is_deferred(&links->names[endpoint_index_of(links, index)])) {
-            links_hurry(links, now_ms); // the earlier endpoints have had their turn
         }
         const uint64_t standby_ms =
             link_has_transport(link) ? standby_until_ms(links, index, now_ms) : 0;
