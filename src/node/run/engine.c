@@ -517,8 +517,8 @@ struct stop {
 
 /*
  * Called repeatedly before a stop, or before a restart with a peer's snapshot. The first call
- * transfers leadership. The end begins up to LEAVE_MS after the last request, or after STOP_MAX_MS and
- * the time by which slow disks extend the stall time (E10).
+ * transfers leadership. The end begins up to LEAVE_MS after the last request, or after STOP_MAX_MS
+ * and the time by which slow disks extend the stall time (E10).
  */
 static bool advance_stop(struct engine *engine, struct stop *stop)
 {
