@@ -2,7 +2,7 @@
  * A user is one allocation: its links in the indexes, its struct user, and its record, into
  * which the views point. The record is saved and digested as it is.
  */
-#define _DEFAULT_SOURCE 1 // NOLINT(bugprone-reserved-identifier): htobe64
+#define _DEFAULT_SOURCE 1 // NOLINT: htobe64
 #include "engine/kv/auth/users.h"
 
 #include "base/alloc.h"
