@@ -84,7 +84,8 @@ def watched(watchers: int, pace: float = STEADY) -> Family:
 
 
 def in_flight(name: str, label: str, options: str) -> Job:
-    return Job(name, label, jobs.library(options, 100_000), STEADY)
+    """Its turns are longer, because the client first opens its sessions."""
+    return Job(name, label, lambda store, seconds: jobs.library(options, 100_000)(store, 3 * seconds), STEADY)
 
 
 def call(name: str, label: str, timer: waits.Call) -> Family:
