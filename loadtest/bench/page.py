@@ -33,7 +33,6 @@ FINDINGS = {
 
 # By label: the tables that have the row's figures, and its cells.
 README_ROWS = {
-    "The whole command `get`, on a secure cluster": (["Whole commands"], "{secure_get.ms} ms | {secure_get.ms etcd} ms |"),
     "A put over gRPC, one at a time": (["One request at a time"], "{plain_put_grpc.ms} ms | {plain_put_grpc.ms etcd} ms |"),
     "Puts over gRPC, 1,024 in flight": (
         ["etcd's API"],

@@ -104,7 +104,7 @@ int main(int argc, char **argv)
         program_usage(argv[0], flags);
     }
     char error[256];
-    const char *token = getenv("CONSENS_TOKEN");
+    const char *token = getenv("CONSENS_TOKEN"); // NOLINT(concurrency-mt-unsafe)
     run.client = token == nullptr ? consens_client_new(endpoints, error, sizeof error)
                                   : consens_client_new_secure(endpoints, token, nullptr,
                                                               error, sizeof error);

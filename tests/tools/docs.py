@@ -29,7 +29,7 @@ COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a
 # RHEL 9 has curl 7.76. Extend these only with options and variables of that release. All short options are older.
 CURL_OPTIONS = {"cacert", "cert", "data-binary", "data-raw", "data-urlencode", "fail-with-body", "key", "max-time",
                 "oauth2-bearer"}
-CURL_VARIABLES = {"%{http_code}", "%{stderr}"}
+CURL_VARIABLES = {"%{http_code}", "%{stderr}", "%{time_total}"}
 # A command ends with its line, a pipe or a backquote. The web page passes further options as `flags`.
 CURL_COMMAND = re.compile(r"""\bcurl (?!-->)((?:\\\n|"\n *"|'[^'\n]*'|&(?!&)|[^|;&`\n])*)|\bflags: (\[.*?\])""")
 
