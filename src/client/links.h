@@ -97,8 +97,8 @@ void links_note_members(struct links *links,
  * one of these tags. It carries no call until then. */
 const struct node_tags *links_awaited_tags(const struct links *links, uint32_t index);
 
-/* Connects a closed link that has an address, unless it failed recently. A deferred URL is looked up
- * first. */
+/* Connects a closed link that has an address, unless it failed recently. A deferred URL is
+ * looked up first. */
 void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms);
 /* Sends an operation without key or options. Returns false if the link's queue is full. */
 bool links_send_operation(struct link *link, uint32_t operation, uint64_t id);

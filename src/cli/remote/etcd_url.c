@@ -475,9 +475,9 @@ static int select_node(struct etcd_url *url,
 }
 
 /*
- * Finds out whether the endpoints serve etcd's API. Unless the first one soon turns out to be a native
- * port, it asks all at once, so that those that hang do not add up. The probe carries no credential,
- * so only later requests verify the certificate.
+ * Finds out whether the endpoints serve etcd's API. Unless the first one soon turns out to be a
+ * native port, it asks all at once, so that those that hang do not add up. The probe carries no
+ * credential, so only later requests verify the certificate.
  * `is_meant`: the user clearly wants a client URL, so silence is an error, and no reason to try the
  * native port.
  */

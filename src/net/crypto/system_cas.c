@@ -64,8 +64,8 @@ static void load_bundle(X509_STORE *store)
 }
 
 /*
- * False if the bundle may also forbid a CA, as OpenSSL's TRUSTED CERTIFICATE can. A pipe can be read
- * only once.
+ * False if the bundle may also forbid a CA, as OpenSSL's TRUSTED CERTIFICATE can. A pipe can be
+ * read only once.
  */
 static bool only_adds_trust(const char *path)
 {
