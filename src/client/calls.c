@@ -387,17 +387,41 @@ static void scan_call(struct calls *calls, struct consens_future *future, uint64
     }
 }
 
+static struct consens_future *add_opener(struct calls *calls, uint64_t now_ms)
+{
+    struct consens_request *request = request_of(OP_SESSION, NULL, 0, NULL, 0);
+    struct consens_future *future =
+        future_new(calls->client, request, now_ms + request->base.timeout_ms);
+    consens_request_destroy(&request);
+    future->is_in_flight = true; // only the I/O thread knows it
+    calls_take(calls, future);
+    return future;
+}
+
+/*
+ * A round trip behind hundreds of writes is slow, so a client that has filled CONSENS_SESSIONS opens
+ * several more at once.
+ */
+static void open_sessions(struct calls *calls, uint64_t now_ms)
+{
+    const uint32_t count = calls->tries.session_count;
+    const uint64_t room = minus(count_allowed_sessions(calls), count);
+    const uint64_t wanted = count < CONSENS_SESSIONS ? 1 : smaller(room, TRIES_OPENERS);
+    calls->opener = add_opener(calls, now_ms);
+    calls->growth_ms = now_ms + GROWTH_PAUSE_MS; // until one succeeds
+    for (uint64_t i = 1; i < wanted; i++) {
+        (void)add_opener(calls, now_ms);
+        calls->further_count++;
+        calls->must_scan = true; // the next turn sends it
+    }
+}
+
 /* The opener is scanned last, because the writes that wait for a session set its failover time. */
 static void scan_opener(struct calls *calls, uint64_t now_ms)
 {
-    if (calls->opener == NULL && calls->opener_failover_ms != 0) {
-        struct consens_request *request = request_of(OP_SESSION, NULL, 0, NULL, 0);
-        calls->opener =
-            future_new(calls->client, request, now_ms + request->base.timeout_ms);
-        consens_request_destroy(&request);
-        calls->opener->is_in_flight = true;          // only the I/O thread knows it
-        calls->growth_ms = now_ms + GROWTH_PAUSE_MS; // until it succeeds
-        calls_take(calls, calls->opener);
+    if (calls->opener == NULL && calls->opener_failover_ms != 0 &&
+        (calls->further_count == 0 || calls->tries.session_count == 0)) {
+        open_sessions(calls, now_ms);
     }
     if (calls->opener == NULL) {
         return;
@@ -512,13 +536,15 @@ static struct consens_future *match_only(struct calls *calls, uint32_t link)
     return count == 1 ? found : NULL;
 }
 
-static void complete_with_session(struct calls *calls, const struct response *response)
+static void complete_with_session(struct calls *calls,
+                                  struct consens_future *future,
+                                  const struct response *response)
 {
     tries_add_session(&calls->tries, response->session);
     calls->has_spare_sessions = response->has_spare;
     calls->growth_ms = 0;
     outcome_fini(&calls->session_refusal);
-    complete_silently(calls, calls->opener);
+    complete_silently(calls, future);
 }
 
 /*
@@ -596,10 +622,10 @@ static void take_result(struct calls *calls,
     if (request_op(future->request) == OP_GET && response->result.has_value) {
         calls->reads_large_values = response->result.value.bytes > BATCH_VALUE_BYTES;
     }
-    if (future != calls->opener) {
+    if (!call_opens_session(future)) {
         complete_with_result(calls, future, response, &calls->links.items[link]);
     } else if (response->session != 0) {
-        complete_with_session(calls, response);
+        complete_with_session(calls, future, response);
     }
 }
 

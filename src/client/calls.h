@@ -31,6 +31,7 @@ struct calls {
     uint64_t opener_failover_ms; // the smallest failover time of the writes that wait for
                                  // a session; 0: the last scan found none
     struct consens_future *opener;  // the call that opens a session; NULL: none
+    uint32_t further_count;         // of such calls beside it, on which no write depends
     struct outcome session_refusal; // why the last opener failed
     bool must_scan;                 // any call may be able to proceed
     uint64_t scan_at_ms;            // the next deadline or retry of any call
@@ -56,6 +57,11 @@ static inline bool call_awaits(const struct client_call *call, uint32_t link, ui
 {
     return call->state == CALL_SENT && call->link == link &&
            (id == 0 || id == tries_id(call));
+}
+
+static inline bool call_opens_session(const struct consens_future *future)
+{
+    return request_op(future->request) == OP_SESSION;
 }
 
 static inline bool call_needs_number(const struct consens_future *future)

@@ -15,6 +15,9 @@ void complete_silently(struct calls *calls, struct consens_future *future)
     if (calls->opener == future) {
         calls->opener = NULL;
         calls->must_scan = true; // the waiting writes get numbers, or another opener
+    } else if (call_opens_session(future)) {
+        calls->further_count--;
+        calls->must_scan = true;
     }
     tries_remove(&calls->tries, call);
     TAILQ_REMOVE(&calls->active, future, call.links);

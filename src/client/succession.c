@@ -50,16 +50,15 @@ static void leave_cluster(struct calls *calls, const struct link *link)
     struct consens_future *future = NULL;
     struct consens_future *next = NULL;
     bool is_bound = calls->has_result && atomic_load(&calls->client->is_bound);
-    if (calls->opener != NULL) { // its late response would bring an old session
-        complete_silently(calls, calls->opener);
-    }
     TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
     {
         struct client_call *call = &future->call;
         call->is_in_doubt |=
             call->state == CALL_SENT && request_is_write(future->request);
         holds_end(calls_link_of(calls, call), call);
-        if (is_bound || !can_start_again(future)) {
+        if (call_opens_session(future)) { // its late response would bring an old session
+            complete_silently(calls, future);
+        } else if (is_bound || !can_start_again(future)) {
             end_call(calls, future, link);
         } else {
             start_again(future);

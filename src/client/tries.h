@@ -31,7 +31,8 @@ void session_release(struct session *session, uint64_t id, uint64_t sequence);
 uint64_t session_acknowledged(const struct session *session);
 
 enum {
-    TRIES_SLOTS = CONSENS_IN_FLIGHT_MAX + 1, // one is for opening a session
+    TRIES_OPENERS = 16, // calls that open sessions at once
+    TRIES_SLOTS = CONSENS_IN_FLIGHT_MAX + TRIES_OPENERS,
 };
 
 struct tries {

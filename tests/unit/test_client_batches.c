@@ -222,12 +222,21 @@ expect_sessions(struct client_hand *hand, uint64_t spare_count, uint64_t count)
         queue(hand, consens_request_put("k", 1, "v", 1));
     }
     client_hand_pass(hand, 0);
-    for (uint64_t id = 1; id <= count; id++) {
-        client_hand_answer(hand, 0,
-                           &(struct response){.id = expect(hand, 0, OP_SESSION, 1).ticket,
-                                              .session = id,
-                                              .has_spare = id <= spare_count});
-        (void)expect(hand, 0, OP_PUT, CONSENS_SESSION_WRITES_MAX);
+    for (uint64_t id = 0; id < count;) {
+        uint64_t tickets[TRIES_OPENERS];
+        const size_t at_once = id < CONSENS_SESSIONS ? 1 : TRIES_OPENERS;
+        client_hand_pass(hand, 0);
+        for (size_t i = 0; i < at_once; i++) {
+            tickets[i] = expect(hand, 0, OP_SESSION, 1).ticket;
+        }
+        for (size_t i = 0; i < at_once; i++) {
+            id++;
+            client_hand_answer(hand, 0,
+                               &(struct response){.id = tickets[i],
+                                                  .session = id,
+                                                  .has_spare = id <= spare_count});
+            (void)expect(hand, 0, OP_PUT, CONSENS_SESSION_WRITES_MAX);
+        }
     }
     assert_true(client_hand_is_quiet(hand, 0));
     destroy_futures();
@@ -238,9 +247,9 @@ static void spare_sessions_number_all_calls(void **state)
     expect_sessions(*state, UINT64_MAX, CONSENS_SESSIONS_MAX);
 }
 
-static void a_client_stops_at_the_first_session_that_is_not_spare(void **state)
+static void a_client_stops_after_a_session_that_is_not_spare(void **state)
 {
-    expect_sessions(*state, CONSENS_SESSIONS + 3, CONSENS_SESSIONS + 4);
+    expect_sessions(*state, CONSENS_SESSIONS + 3, CONSENS_SESSIONS + TRIES_OPENERS);
 }
 
 static void a_client_may_be_given_a_session_for_all_its_calls(void **state)
@@ -311,7 +320,7 @@ int main(void)
         CLIENT_HAND_TEST(a_client_may_be_given_a_session_for_all_its_calls),
         CLIENT_HAND_TEST(a_given_limit_is_at_least_one_and_holds_for_spare_sessions),
         CLIENT_HAND_TEST(spare_sessions_number_all_calls),
-        CLIENT_HAND_TEST(a_client_stops_at_the_first_session_that_is_not_spare),
+        CLIENT_HAND_TEST(a_client_stops_after_a_session_that_is_not_spare),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,9 +18,8 @@
 #include <sys/stat.h>
 
 enum {
-    PAUSE_MIN_MS =
-        100,         // between the listings of a busy prefix, which coalesces its changes
-    CREDIT_MS = 400, // a quiet prefix is listed four times before the first pause
+    PAUSE_MIN_MS = 100, // between the listings of a busy prefix, to coalesce changes
+    CREDIT_MS = 400,    // a quiet prefix is listed four times before the first pause
     PAUSE_MAX_MS = 5000,
     REFRESH_MIN_MS = 5000,
     REFRESH_MAX_MS = 60 * 1000,

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 enum {
-    PAUSE_MIN_MS = 500,
+    PAUSE_MIN_MS = 500, // only after a failure, which a quick retry would repeat
     SKIPPED_LINES_MAX = 100,
     SHOWN_NAME_BYTES = 300,
 };
