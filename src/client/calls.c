@@ -399,8 +399,8 @@ static struct consens_future *add_opener(struct calls *calls, uint64_t now_ms)
 }
 
 /*
- * A round trip behind hundreds of writes is slow, so a client that has filled CONSENS_SESSIONS opens
- * several more at once.
+ * A round trip behind hundreds of writes is slow, so a client that has filled CONSENS_SESSIONS
+ * opens several more at once.
  */
 static void open_sessions(struct calls *calls, uint64_t now_ms)
 {

@@ -7,12 +7,16 @@
 
 #include <cmocka.h>
 
+#define FIFTEEN_FIELDS                                                                   \
+    "\"a\":1,\"b\":1,\"c\":1,\"d\":1,\"e\":1,\"f\":1,\"g\":1,\"h\":1,\"i\":1,\"j\":1,"   \
+    "\"k\":1,\"l\":1,\"m\":1,\"n\":1,\"o\":1"
+
 static const char *const USUAL[] = {
     "{\"key\":\"a\",\"value\":\"\",\"revision\":0,\"kez\":999999999999999999}",
-    "{ \"k\xc3\xa4\" : \"\\\"\\\\\\/\\b\\f\\n\\r\\t-\xe2\x82\xac\xf0\x9f\x98\x80\",\r\n\t\"\":70000 }",
+    "{ \"k\" : \"\\\"\\\\\\/\\b\\f\\n\\r\\t-\",\r\n\t\"\":70000 }",
+    "{\"k\xc3\xa4\":\"\xe2\x82\xac\xf0\x9f\x98\x80\"}",
     "{\"base65\":\"YQ==\"}",
-    "{\"a\":1,\"b\":1,\"c\":1,\"d\":1,\"e\":1,\"f\":1,\"g\":1,\"h\":1,\"i\":1,\"j\":1,"
-    "\"k\":1,\"l\":1,\"m\":1,\"n\":1,\"o\":1}",
+    ("{" FIFTEEN_FIELDS "}"),
 };
 
 /* Returns the length of the object that the shortcut has accepted, or 0. */
@@ -55,8 +59,7 @@ static void other_objects_are_left_to_the_parser(void **state)
         "{\"a\":\"\\u0041\"}",
         "{\"a\":1,\"\\u0061\":1}",
         "{\"a\":9223372036854775808}",
-        "{\"a\":1,\"b\":1,\"c\":1,\"d\":1,\"e\":1,\"f\":1,\"g\":1,\"h\":1,\"i\":1,\"j\":1,"
-        "\"k\":1,\"l\":1,\"m\":1,\"n\":1,\"o\":1,\"p\":1}",
+        ("{" FIFTEEN_FIELDS ",\"p\":1}"),
     };
     for (size_t i = 0; i < sizeof OTHERS / sizeof *OTHERS; i++) {
         assert_int_equal(compare(view_of_text(OTHERS[i])), 0);

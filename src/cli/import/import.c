@@ -208,7 +208,7 @@ static consens_request_t *make_txn(const struct import *import, const struct bat
     return txn;
 }
 
-/* Sends and destroys a batch's transaction, without waiting. False: an invalid option was reported. */
+/* Sends and destroys the transaction, without waiting. False: an invalid option was reported. */
 static bool send_txn(struct import *import, consens_request_t *txn)
 {
     consens_future_destroy(&import->future);
