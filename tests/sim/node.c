@@ -482,6 +482,7 @@ static void take_item(struct world *world,
         return;
     case INBOX_PEER_LOST:
         replica_on_peer_lost(replica, item->index, now_ms);
+        replica_on_connected(replica, now_ms); // either is only a hint, and may be wrong
         return;
     case INBOX_DISK_SLOW:
         replica_on_disk_slow(replica, item->sync_us, now_ms);
