@@ -536,6 +536,10 @@ void election_peer_lost(struct paxos_core *core, uint32_t member)
 {
     struct election *election = &core->election;
     round_trips_note_closed(core, member);
+    if (core->role == PAXOS_LEADER && core->proposer.handover_target == member) {
+        core->proposer.handover_target =
+            NO_MEMBER; // another transferee need not wait (E8)
+    }
     if (core->role < PAXOS_FOLLOWER || member != core_member_of(core, election->leader) ||
         member == core->settings.member_index || election->fast_rounds > 0) {
         return;

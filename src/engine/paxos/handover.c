@@ -27,14 +27,14 @@ void leader_end_handover(struct paxos_core *core)
     core->election.handover_again_ms = 0;
 }
 
-/* True if the peer may lead and has acknowledged the log up to this slot. */
+/* True if the peer may lead, has acknowledged the log up to this slot, and is still connected. */
 static bool is_fit(const struct paxos_core *core, uint32_t member, cs_slot slot)
 {
     const struct peer *peer = &core->peers[member];
     uint32_t heard = core->election.heard_now | core->election.heard_last;
     return member != core->settings.member_index && peer->is_streaming &&
            peer->has_acked && peer->acked >= slot && (heard >> member & 1u) != 0 &&
-           peer->reply.disk_us != UINT32_MAX &&
+           peer->link.answers_until_ms != 0 && peer->reply.disk_us != UINT32_MAX &&
            mask_has(known_members_voters(core), member);
 }
 
