@@ -341,24 +341,45 @@ static void a_replaced_version_stays_for_its_readers(void **state)
     run("test ! -e up/d/..v1");
 }
 
-static void a_large_tree_has_few_versions_and_longer_pauses(void **state)
+static void deliver_large_tree(int round, size_t file_bytes)
+{
+    char name[16];
+    (void)snprintf(name, sizeof name, "a=%d", round);
+    set_keys(name);
+    for (int i = 10; i < 40; i++) {
+        (void)snprintf(name, sizeof name, "big%d", i);
+        add_bytes(view_of_text(name), letters(file_bytes), 5);
+    }
+    assert_true(update());
+}
+
+static void large_changes_have_longer_pauses(void **state)
 {
     (void)state;
     const uint64_t began_ms = clock_now_ms();
+    deliver_large_tree(0, VARIABLE_BYTES_MAX);
+    assert_true(dir.next_ms <= clock_now_ms());
+    for (int round = 1; round <= TARGET_DIR_OLD_MIN; round++) {
+        deliver_large_tree(round, VARIABLE_BYTES_MAX - (size_t)round);
+    }
+    assert_true(dir.next_ms >= began_ms + TARGET_DIR_KEEP_MS);
+}
+
+static void small_changes_of_a_large_tree_do_not_wait(void **state)
+{
+    (void)state;
+    for (int round = 0; round < TARGET_DIR_OLD_MAX / 4; round++) {
+        deliver_large_tree(round, VARIABLE_BYTES_MAX);
+        assert_true(dir.next_ms <= clock_now_ms());
+    }
+}
+
+static void single_runs_keep_few_versions_of_a_large_tree(void **state)
+{
+    (void)state;
     for (int round = 0; round < TARGET_DIR_OLD_MIN + 3; round++) {
-        char name[16];
-        (void)snprintf(name, sizeof name, "a=%d", round);
-        set_keys(name);
-        for (int i = 10; i < 40; i++) {
-            (void)snprintf(name, sizeof name, "big%d", i);
-            add_bytes(view_of_text(name), letters(VARIABLE_BYTES_MAX), 5);
-        }
-        assert_true(update());
-        if (round == 0) {
-            assert_true(dir.next_ms <= clock_now_ms());
-        } else if (round == TARGET_DIR_OLD_MIN - 1) {
-            assert_true(dir.next_ms >= began_ms + TARGET_DIR_KEEP_MS);
-        }
+        dir.pace = (struct pace){0};
+        deliver_large_tree(round, VARIABLE_BYTES_MAX);
     }
     run("test ! -e up/d/..v2 && test -e up/d/..v6");
 }
@@ -466,7 +487,9 @@ int main(void)
         TEST(no_link_leads_a_write_out_of_the_directory),
         TEST(only_a_missing_or_empty_directory_is_taken),
         TEST(a_replaced_version_stays_for_its_readers),
-        TEST(a_large_tree_has_few_versions_and_longer_pauses),
+        TEST(large_changes_have_longer_pauses),
+        TEST(small_changes_of_a_large_tree_do_not_wait),
+        TEST(single_runs_keep_few_versions_of_a_large_tree),
         TEST(a_few_changes_do_not_wait_but_versions_keep_their_time),
         TEST(a_pause_earns_no_more_than_the_credit),
         TEST(modes_follow_the_option_without_a_reload),

@@ -17,7 +17,6 @@
 
 enum {
     ANYONE = 0755, // may pass the directories above DIR, whose own mode then decides
-    BLOCK_BYTES = 4096,
 };
 
 static bool refuse(struct target_dir *dir, const char *reason, struct error *out_error)
@@ -258,14 +257,23 @@ static int prune(struct update *update)
 
 /* ---- the present state -------------------------------------------------------------- */
 
-static uint64_t count_old_versions(const struct tree *tree)
+static uint64_t count_fitting(uint64_t version_bytes)
 {
-    uint64_t bytes = BLOCK_BYTES;
-    for (size_t i = 0; i < tree->count; i++) {
-        bytes += BLOCK_BYTES + tree->nodes[i].content.bytes;
-    }
     return larger(TARGET_DIR_OLD_MIN,
-                  smaller(TARGET_DIR_BUDGET_BYTES / bytes, TARGET_DIR_OLD_MAX));
+                  smaller(TARGET_DIR_BUDGET_BYTES / version_bytes, TARGET_DIR_OLD_MAX));
+}
+
+/*
+ * The pace bounds the space of this command's versions. Those of earlier runs, as with --once, may
+ * have come at any rate, so each counts as a whole copy.
+ */
+static uint64_t count_old_versions(const struct target_dir *dir, const struct tree *tree)
+{
+    uint64_t bytes = VERSION_BLOCK_BYTES;
+    for (size_t i = 0; i < tree->count; i++) {
+        bytes += VERSION_BLOCK_BYTES + tree->nodes[i].content.bytes;
+    }
+    return dir->pace.paid_ms != 0 ? TARGET_DIR_OLD_MAX : count_fitting(bytes);
 }
 
 /* DIR follows --mode for as long as it has the mode that this command gave it. */
@@ -294,7 +302,7 @@ begin_update(struct target_dir *dir, const struct tree *tree, struct update *out
     struct version_name link = {""};
     *out = (struct update){.dir = dir,
                            .current = {.root = -1},
-                           .old_max = count_old_versions(tree)};
+                           .old_max = count_old_versions(dir, tree)};
     int error = claim(dir, tree);
     error = error == 0 ? follow_mode(dir) : error;
     error = error == 0 ? version_read_rights(&dir->home, dir->file_mode) : error;
@@ -426,11 +434,12 @@ static void warn_of_group(const struct target_dir *dir)
 }
 
 /*
- * A replaced version is pruned `old_max` updates later, so those must span TARGET_DIR_KEEP_MS. A
- * quarter of them need not wait.
+ * Within TARGET_DIR_KEEP_MS, it admits only as many versions as fit into the budget, of which a
+ * quarter need not wait. Unchanged files are hard links, and cost nothing.
  */
-static void pace_updates(struct target_dir *dir, uint64_t old_max)
+static void pace_updates(struct target_dir *dir, uint64_t version_bytes)
 {
+    const uint64_t old_max = count_fitting(version_bytes);
     const uint64_t free_count = old_max / 4;
     const uint64_t pause_ms = TARGET_DIR_KEEP_MS / (old_max - free_count) + 1;
     dir->next_ms =
@@ -441,7 +450,6 @@ static int publish(struct update *update, const struct tree *tree)
 {
     struct target_dir *dir = update->dir;
     uint64_t next = update->current.number + 1;
-    uint64_t old_max = update->old_max; // make_room() may lower it
     int error = prepare(update, tree);
     error = make_room(update, error) ? prepare(update, tree) : error;
     error = error == 0
@@ -455,7 +463,7 @@ static int publish(struct update *update, const struct tree *tree)
         warn_of_excluded(dir);
         warn_of_group(dir);
     }
-    pace_updates(dir, old_max);
+    pace_updates(dir, next == 1 ? VERSION_BLOCK_BYTES : dir->home.staged_bytes);
     version_close(&update->current);
     version_open(&dir->home, next, &update->current);
     error = finish_switch(update);

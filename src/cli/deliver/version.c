@@ -19,6 +19,7 @@
 
 enum {
     FSYNCS_MAX = 64,   // one syncfs() replaces further ones
+    ENTRY_BYTES = 128, // a generous estimate of a name in its directory
     STATE_MODE = 0711, // a check may read its copy as another user
     MANIFEST_BYTES_MAX = 128 * 1024 * 1024,
 };
@@ -149,6 +150,7 @@ static int write_file(struct writer *writer,
     if (file < 0) {
         return errno;
     }
+    writer->home->staged_bytes += VERSION_BLOCK_BYTES + content.bytes;
     int error = disk_tree_set_rights(file, rights);
     error = error == 0 ? output_write_all(file, content.data, content.bytes) : error;
     return sync_and_close(writer, file, error);
@@ -156,6 +158,7 @@ static int write_file(struct writer *writer,
 
 static int make_directory(const struct writer *writer, int parent, const char *name)
 {
+    writer->home->staged_bytes += VERSION_BLOCK_BYTES;
     return disk_tree_make_directory(parent, name,
                                     disk_tree_directory_mode(writer->home->rights.mode));
 }
@@ -338,6 +341,7 @@ int version_stage(struct version_home *home,
                   const struct version *base)
 {
     struct writer writer = {.home = home, .base = base, .manifest = &tree->manifest};
+    home->staged_bytes = tree->count * ENTRY_BYTES;
     int stage = open_stage(home);
     if (stage < 0) {
         return errno;

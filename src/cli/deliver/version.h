@@ -19,11 +19,14 @@
 #define VERSION_LINK   "..data"
 #define VERSION_STAGED "new/root" // in VERSION_STATE; no other user can enter its parent
 
+enum { VERSION_BLOCK_BYTES = 4096 }; // the estimated overhead of a file or a directory
+
 struct version_home { // DIR
     int root;
     int state;                      // VERSION_STATE
     struct disk_tree_rights rights; // of delivered files
-    uint64_t permissions;           // a digest of `rights` and the default ACL
+    uint64_t staged_bytes; // the space that the last stage shares with no other version
+    uint64_t permissions;  // a digest of `rights` and the default ACL
     char blocked[PATH_MAX];
 };
 
