@@ -197,6 +197,20 @@ find_best(const struct link_survey *survey, const struct links *links, uint32_t 
     return best;
 }
 
+static void note_conflict(struct link_survey *survey,
+                          const char *first,
+                          uint64_t first_cluster,
+                          const char *second,
+                          uint64_t second_cluster)
+{
+    (void)error_set(
+        &survey->conflict,
+        "the endpoints lead to different clusters, which could grant the same lock: "
+        "%s is in %016" PRIx64 ", and %s in %016" PRIx64
+        ". List the nodes of one cluster only; the status of each shows its members",
+        first, first_cluster, second, second_cluster);
+}
+
 /* Sets `conflict` if a node of another cluster does not yield to `best`. */
 static bool find_conflict(struct link_survey *survey,
                           const struct links *links,
@@ -209,16 +223,31 @@ static bool find_conflict(struct link_survey *survey,
             continue;
         }
         const bool is_one_name = link->endpoint == best->endpoint;
-        (void)error_set(
-            &survey->conflict,
-            "the endpoints lead to different clusters, which could grant the same lock: "
-            "%s is in %016" PRIx64 ", and %s in %016" PRIx64
-            ". List the nodes of one cluster only; the status of each shows its members",
-            is_one_name ? best->address : best->endpoint, cluster_of(best),
-            is_one_name ? link->address : link->endpoint, cluster_of(link));
+        note_conflict(survey, is_one_name ? best->address : best->endpoint,
+                      cluster_of(best), is_one_name ? link->address : link->endpoint,
+                      cluster_of(link));
         return true;
     }
     return false;
+}
+
+/*
+ * Sets `conflict` if the last verdict's node is silent, and `best` is of a cluster that has neither
+ * that address nor a backup's data. The first cluster may still serve, and have granted a lock.
+ */
+static bool find_lost_cluster(struct link_survey *survey,
+                              const struct links *links,
+                              const struct link *best)
+{
+    const struct link *used = &links->items[survey->used_index];
+    if (survey->used_cluster == 0 || survey->used_cluster == cluster_of(best) ||
+        used == best || has_vote(survey, used) || best->report.identity.is_restored ||
+        used->listed_in == cluster_of(best) || used->endpoint == best->endpoint) {
+        return false;
+    }
+    note_conflict(survey, used->endpoint, survey->used_cluster, best->endpoint,
+                  cluster_of(best));
+    return true;
 }
 
 enum survey_verdict survey_check(struct link_survey *survey,
@@ -247,13 +276,16 @@ enum survey_verdict survey_check(struct link_survey *survey,
         return SURVEY_WAIT;
     }
     const uint32_t best = find_best(survey, links, index);
-    const bool is_conflict = find_conflict(survey, links, &links->items[best]);
+    const bool is_conflict = find_conflict(survey, links, &links->items[best]) ||
+                             find_lost_cluster(survey, links, &links->items[best]);
     survey->started_ms = 0;
     survey->cluster = is_conflict ? 0 : cluster_of(&links->items[best]);
     if (is_conflict) {
         survey->conflict_until_ms = now_ms + CONFLICT_MS;
         return SURVEY_CONFLICT;
     }
+    survey->used_cluster = survey->cluster;
+    survey->used_index = best;
     if (survey->cluster != cluster) {
         links->preferred = best;
         *again_ms = smaller(*again_ms, now_ms + PAUSE_MS);

@@ -4,7 +4,8 @@
  *
  * A survey runs before the first call, and again when a given link names another cluster. It skips
  * the endpoints that a node lists as members of its own cluster, so a list of advertised addresses
- * needs no further connection. A node that is down, or has no cluster yet, does not count.
+ * needs no further connection. A node that is down, or has no cluster yet, does not count, unless
+ * the client has worked with its cluster.
  *
  * Only responses during the survey count, because a cluster may have replaced the other. A member
  * that is left over from before a restore yields to the restored cluster, unless it has a quorum.
@@ -18,6 +19,8 @@
 
 struct link_survey {          // begins as all zeros
     uint64_t cluster;         // calls may use it without a survey; 0: none
+    uint64_t used_cluster;    // of the last survey without a conflict; 0: none
+    uint32_t used_index;      // the link that stood for it
     uint64_t started_ms;      // of the running survey; 0: none runs
     uint64_t failures_before; // the links' failure_count at that time
     uint64_t conflict_until_ms;

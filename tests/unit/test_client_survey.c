@@ -177,6 +177,20 @@ static void a_silent_node_delays_one_call_and_is_checked_when_it_responds(void *
     assert_conflict(hand, future);
 }
 
+static void a_client_does_not_fail_over_into_another_cluster(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = get(hand);
+    name_cluster(hand, 0, FIRST_READY);
+    client_hand_pass(hand, PATIENCE_MS);
+    const struct request request = client_hand_take(hand, 0);
+    name_cluster(hand, 1, SECOND_READY);
+    client_hand_say(hand, 0, &request, CS_NO_LEADER);
+    assert_int_equal(client_hand_take(hand, 0).ticket, IDENTITY_ID);
+    client_hand_pass(hand, PATIENCE_MS);
+    assert_conflict(hand, future);
+}
+
 static void a_member_from_before_a_restore_yields(void **state)
 {
     struct client_hand *hand = *state;
@@ -218,6 +232,7 @@ int main(void)
         TEST(the_list_of_a_node_behind_a_tunnel_proves_nothing),
         TEST(a_node_without_a_cluster_is_skipped),
         TEST(a_silent_node_delays_one_call_and_is_checked_when_it_responds),
+        TEST(a_client_does_not_fail_over_into_another_cluster),
         TEST(a_member_from_before_a_restore_yields),
         TEST(a_cluster_with_a_quorum_does_not_yield_to_a_restored_one),
         TEST(a_cluster_without_a_quorum_does_not_yield_to_an_empty_one),
