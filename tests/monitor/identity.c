@@ -378,8 +378,10 @@ static void judge_stranger(struct monitor *monitor)
     if (monitor->step->event->type != PAXOS_EVENT_MESSAGE || monitor->message != NULL) {
         return;
     }
-    // A tick comes with each event: it may take over, and finish phase 1.
-    bool is_quiet = effects->persist.kind == PAXOS_PERSIST_NONE ||
+    // A tick comes with each event: it may take over, finish phase 1, or end an adoption whose last
+    // step had another record. judge_config() lets that end change nothing else (M8).
+    bool ends_adoption = monitor->step->config->is_adopted < monitor->config.is_adopted;
+    bool is_quiet = effects->persist.kind == PAXOS_PERSIST_NONE || ends_adoption ||
                     spec_election_takes_over(monitor) || spec_begins_leading(monitor) ||
                     spec_roster_goes_alone(monitor);
     EXPECT(
