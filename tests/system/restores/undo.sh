@@ -10,7 +10,7 @@ export TMPDIR=$work PATH=$work/bin:$PATH no_proxy='*' ETCDCTL_API=3 LC_ALL=C
 keys=${KEYS:-3000}
 journalctl() { cat "$log"; }
 follow() { # PATTERN: runs that line of the manual
-    eval "$(grep -hE '^(\$|consens|etcdctl) ' "$here"/../../config/docs/{going-back,rare-cases,troubleshooting}.md | grep -E -- "$1" |
+    eval "$(grep -hE '^(\$|consens|etcdctl) ' "$here"/../../config/docs/{going-back,troubleshooting}.md | grep -E -- "$1" |
         sed "s/^\$ //; s/5208/$revision/; s/5207/$((revision - 1))/; s|/var/backups/consens --at 14:00|keys.snapshot|")"
 }
 revision=0
