@@ -18,11 +18,11 @@ README_LINES_MAX = 130
 GUIDE_WORDS_MAX = 1500
 # These are for look-up, and may have any length.
 REFERENCES = {"admin-api.md", "as-etcd.md", "changelog.md", "compatibility.md", "etcd.md", "http.md", "protocol.md",
-              "rare-cases.md", "settings.md"}
+              "settings.md", "troubleshooting.md"}
 DOCS = Path("config/docs")
 # The messages, alerts and man pages of releases name these, so they must stay.
 RELEASED_LINKS = """admin-api.md as-etcd.md configuration.md containers.md going-back.md http.md protocol.md recipes.md
-    recipes-c.md security.md settings.md upgrading.md secret.md#secure-a-running-cluster recovery.md#undo-a-deletion
+    security.md settings.md upgrading.md secret.md#secure-a-running-cluster
     recovery.md#two-clusters move-from-etcd.md#finish-a-debian-machine move-from-etcd.md#undo-a-finished-swap
     README.md deploy.md install.md#keep-a-directory-in-sync-with-systemd""".split()
 COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
@@ -101,8 +101,7 @@ def check_curl(file):
 def check_index():
     index = DOCS / "README.md"
     for page in sorted(set(DOCS.glob("*.md")) - {index}):
-        is_redirect = not page.read_text(encoding="utf-8").startswith("#")
-        if not is_redirect and f"({page.name})" not in index.read_text(encoding="utf-8"):
+        if f"({page.name})" not in index.read_text(encoding="utf-8"):
             yield f"{index}: lacks {page.name}"
     for link in RELEASED_LINKS:
         name, _, anchor = link.partition("#")

@@ -16,10 +16,10 @@ cd "$work" || exit 1
 sed '/^## Rights/q' "$docs/tokens.md" >tokens.md
 sed -n '/^## Rotate the secret/,$p' "$docs/secret.md" >rotate.md # access/secure_and_rotate.sh runs the rest
 pages=("$work"/{tokens,rotate}.md "$docs"/{deploy,network,capacity,monitoring,backup,members,on-call,going-back}.md
-    "$docs"/{recovery,troubleshooting,rare-cases,move-from-consul,settings}.md)
+    "$docs"/{recovery,troubleshooting,move-from-consul,settings}.md)
 mkdir blocks used
 awk '/^ *```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/upgrading.md"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/changelog.md"
 block() { # PATTERN [upgrading]: prints the one block that matches
     local found name
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
