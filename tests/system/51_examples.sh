@@ -72,7 +72,7 @@ examples config/docs/recipes.md
 program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/config/docs/protocol.md")
 is "the example of protocol.md" "$(sed -n 's/.*# \(\[.*\]\)$/\1/p' <<<"$program" | tr -s 0-9 N)" \
     "$(/usr/bin/python3 -c "$(here_and_now "$program")" 2>&1 | tr -s 0-9 N)"
-is "its table of operations" "24 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
+is "its table of operations" "25 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
     "$root/config/docs/protocol.md" "tcp://127.0.0.1:$((ports[0] + 20000))" "n$(($(find_leader) + 1))" 2>&1)"
 
 # lacks PAGE WORD...: those that the page does not have between backquotes.

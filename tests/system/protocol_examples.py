@@ -19,7 +19,9 @@ socket.connect(endpoint)
 
 txn = re.search(r'^    (\{"if".*?\})\n\n', page, re.M | re.S)[1]
 words = {"id": "7", "key": '"example"', "value": '"1"', "name": json.dumps(leader)}
-rows = re.findall(r"^\| `(\w+)` \| `(\[id, .*?\])` \| (.*) \|$", page, re.M)
+rows = [(op, form, text)
+        for forms, text in re.findall(r"^\| (`\[id, .*?) \| (.*) \|$", page, re.M)
+        for form, op in re.findall(r'`(\[id, "(\w+)".*?\])`', forms)]
 for op, form, text in rows:
     form = re.sub(r"\b(id|key|value|name)\b", lambda word: words[word[0]], form)
     socket.send(msgpack.packb(json.loads(re.sub(r'\{"if".*\}', txn, form))))
