@@ -1,6 +1,7 @@
 # The values of the chart, with their defaults. ../docs/containers.md explains the procedures.
 
-# The number of nodes: 1, 3, 5 or 7. Change it with `helm upgrade`, not with `kubectl scale`.
+# The number of nodes: 1, 3, 5 or 7. Change it with `helm upgrade`, not with `kubectl scale`. If you
+# have shrunk it that way, scale back. If you have grown it, upgrade with the new number.
 replicas: 3
 
 # Build the image with ../Dockerfile, and push it to your registry.
@@ -32,8 +33,8 @@ tokens: {}
 env: {}
 #  CONSENS_LOG_LEVEL: debug
 
-# Each node's volume. A quota limits the data to about 40% of it. Kubernetes does not let you
-# change these values later; resize the claims instead.
+# Each node's volume, which cannot be on NFS. A quota limits the data to about 40% of it. Kubernetes
+# does not let you change these values later; resize the claims instead.
 persistence:
   size: 8Gi
   storageClass: "" # default: that of the cluster
@@ -62,6 +63,7 @@ jobs:
       memory: 32Mi
   podAnnotations: {}
 
+# The pods pass the `restricted` security standard.
 # On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
@@ -98,9 +100,10 @@ backup:
 #    persistentVolumeClaim:
 #      claimName: backups
 
-# An installation founds an empty cluster if it generates the secret. To found one with another
-# secret, or with `insecure`, pass `--set bootstrap=true` to `helm install`. Never keep it in a
-# file: after the loss of all volumes, the next deployment would serve an empty store.
+# An installation founds an empty cluster if it generates the secret, and its pods run within ten
+# minutes. To found one with another secret, or with `insecure`, pass `--set bootstrap=true` to
+# `helm install`. Never keep it in a file: after the loss of all volumes, the next deployment would
+# serve an empty store.
 bootstrap: false
 
 # true accepts volumes that are file copies of the originals.

@@ -1,4 +1,4 @@
-/* The round trips between nodes that calls take, as listed in config/docs/network.md. */
+/* The round trips between nodes that calls take, as listed in loadtest/results.md. */
 #include "unit/support/etcd_rig.h"
 
 #include <setjmp.h>
