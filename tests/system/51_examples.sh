@@ -82,7 +82,13 @@ lacks() {
 }
 mapfile -t fields < <(command curl -sS "$(url 0)/-/status" | python3 -c 'import json, sys; print("\n".join(json.load(sys.stdin)))')
 is "there are fields" yes "$([ ${#fields[@]} -gt 20 ] && echo yes)"
-is "admin-api.md explains every field of the status" '' "$(lacks config/docs/admin-api.md "${fields[@]}")"
+is "openapi.json explains every field of the status" '' "$(python3 -c '
+import json, sys
+schemas = json.load(open(sys.argv[1]))["components"]["schemas"]
+for name in sys.argv[2:]:
+    field = schemas["Status"]["properties"].get(name, {})
+    if "description" not in schemas.get(field.get("$ref", "").split("/")[-1], field):
+        print(name)' "$root/src/front/rest/openapi.json" "${fields[@]}" 2>&1)"
 
 mapfile -t settings < <("$consens" config show | sed -n 's/^ *\([a-z-]*\) = .*/\1/p' | sort -u)
 is "there are settings" yes "$([ ${#settings[@]} -gt 10 ] && echo yes)"

@@ -18,7 +18,7 @@ export PATH=$work:$PATH
         -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
         -e "s/kv2.example.org:3000/127.0.0.1:${ports[1]}/g" |
     awk '/^```/ { file = file ? "" : ++count "." substr($0, 4); next } file { print >file }'
-is 'each example has its check below' '1. 2. 3. 4. 5.sh 6.sh 7.python 8.js 9.python 10.c' "$(echo [0-9].* [0-9][0-9].*)"
+is 'each example has its check below' '1. 2. 3. 4. 5.sh 6.sh 7.python 8.js 9.c' "$(echo [0-9]*.*)"
 is 'no example has another address' '' "$(grep -l example.org [0-9]*.*)"
 [ "$failed" = 0 ] || exit
 
@@ -31,6 +31,9 @@ is 'the command line' created "$(cat put.out)"
 is curl hello "$(script -qec 'sh 6.sh' /dev/null </dev/null | tr -d '\r')"
 is Python hello "$(/usr/bin/python3 7.python 2>&1)"
 is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 8.js 2>&1)"
-is pyzmq hello "$(/usr/bin/python3 9.python 2>&1)"
-"${CC:-gcc}" -Wall -Werror -I"$root/include" 10.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
+sed -n '/^## Security/,/^```$/p' "$root/config/docs/protocol.md" |
+    sed -e '1,/^```python/d; $d' -e "s/:23000/:$((ports[0] + 20000))/" >curve.py
+echo 'socket.send(msgpack.packb([2, "get", "app/greeting"])); print(msgpack.unpackb(socket.recv())[6].decode())' >>curve.py
+is 'pyzmq, as protocol.md shows it' $'app\nhello' "$(/usr/bin/python3 curve.py 2>&1)"
+"${CC:-gcc}" -Wall -Werror -I"$root/include" 9.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
 is 'libconsens, without OpenSSL' hello "$(./example 2>&1)"
