@@ -72,7 +72,7 @@ examples config/docs/recipes.md
 program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/config/docs/protocol.md")
 is "the example of protocol.md" "$(sed -n 's/.*# \(\[.*\]\)$/\1/p' <<<"$program" | tr -s 0-9 N)" \
     "$(/usr/bin/python3 -c "$(here_and_now "$program")" 2>&1 | tr -s 0-9 N)"
-is "its table of operations" "24 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
+is "its table of operations" "25 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
     "$root/config/docs/protocol.md" "tcp://127.0.0.1:$((ports[0] + 20000))" "n$(($(find_leader) + 1))" 2>&1)"
 
 # lacks PAGE WORD...: those that the page does not have between backquotes.
@@ -82,7 +82,13 @@ lacks() {
 }
 mapfile -t fields < <(command curl -sS "$(url 0)/-/status" | python3 -c 'import json, sys; print("\n".join(json.load(sys.stdin)))')
 is "there are fields" yes "$([ ${#fields[@]} -gt 20 ] && echo yes)"
-is "admin-api.md explains every field of the status" '' "$(lacks config/docs/admin-api.md "${fields[@]}")"
+is "openapi.json explains every field of the status" '' "$(python3 -c '
+import json, sys
+schemas = json.load(open(sys.argv[1]))["components"]["schemas"]
+for name in sys.argv[2:]:
+    field = schemas["Status"]["properties"].get(name, {})
+    if "description" not in schemas.get(field.get("$ref", "").split("/")[-1], field):
+        print(name)' "$root/src/front/rest/openapi.json" "${fields[@]}" 2>&1)"
 
 mapfile -t settings < <("$consens" config show | sed -n 's/^ *\([a-z-]*\) = .*/\1/p' | sort -u)
 is "there are settings" yes "$([ ${#settings[@]} -gt 10 ] && echo yes)"
