@@ -541,7 +541,7 @@ static const struct cli_command COMMANDS[] = {
       "  --data-dir DIR      the data-dir of a node that starts as etcd\n"
       "  --word WORD         cluster token: only nodes with the same WORD connect\n"
       "  --bump-revision N   raise the revision by exactly N, the same on all nodes.\n"
-      "                      Default: 0 if etcd wrote FILE, else at least 10^12\n"
+      "                      Default: continue at a number from the clock\n"
       "\n"
       "convert writes BACKUP to FILE as a snapshot of etcd, and needs no running node.\n"
       "etcd restores its keys, revisions and leases, and consens restores all of it.\n"

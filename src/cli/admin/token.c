@@ -30,7 +30,7 @@
 
 enum {
     NAME_COLUMN = 16,
-    // The first token of a cluster needs all nodes, which may just have been started.
+    // A script may add the first token while the cluster is still forming.
     ADD_TIMEOUT_MS = 15 * 1000,
     TOKEN_FILE_BYTES_MAX = 4096,
 };
