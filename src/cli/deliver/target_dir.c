@@ -189,10 +189,12 @@ static int link_name(void *context, const struct disk_tree_entry *entry)
         tree_manifest_find(&update->old.manifest, entry->path);
     const struct tree_digest *new =
         tree_manifest_find(&update->current.manifest, entry->path);
-    bool is_due = !disk_tree_has(home->root, entry->name) ||
-                  (old != NULL && new != NULL && !tree_digest_equals(old, new));
-    return is_due ? replace_link(home, entry->name, version_link_to(entry->name).text)
-                  : 0;
+    const struct version_name link = version_link_to(entry->name);
+    if (old != NULL && new != NULL && !tree_digest_equals(old, new)) {
+        return replace_link(home, entry->name, link.text);
+    }
+    bool is_there = symlinkat(link.text, home->root, entry->name) == 0 || errno == EEXIST;
+    return is_there ? 0 : errno;
 }
 
 /* Removes the link of a deleted key, or the local edit that has replaced it. */
@@ -200,6 +202,7 @@ static int unlink_name(void *context, const struct disk_tree_entry *entry)
 {
     const struct update *update = context;
     bool is_due = !S_ISDIR(entry->status.st_mode) &&
+                  tree_manifest_find(&update->current.manifest, entry->path) == NULL &&
                   !disk_tree_has(update->current.root, entry->name) &&
                   (tree_manifest_find(&update->old.manifest, entry->path) != NULL ||
                    version_is_linked(&update->dir->home, entry->name));

@@ -311,9 +311,9 @@ static int fill(struct writer *writer, int root, const struct tree *tree, enum p
             error = make_directory(writer, root, path);
         } else if (pass == FINISH_DIRECTORIES && node->is_directory) {
             error = finish_directory(writer, root, path);
-        } else if (pass == WRITE_FILES && !node->is_directory &&
-                   !disk_tree_has(root, path)) {
+        } else if (pass == WRITE_FILES && !node->is_directory) {
             error = write_file(writer, root, path, node->content, writer->home->rights);
+            error = error == EEXIST ? 0 : error; // the base has passed it on
         }
     }
     return error;
@@ -341,6 +341,9 @@ int version_stage(struct version_home *home,
                   const struct version *base)
 {
     struct writer writer = {.home = home, .base = base, .manifest = &tree->manifest};
+    if (base->root < 0 && tree->count > FSYNCS_MAX) { // it is certain to need syncfs()
+        writer.sync_count = FSYNCS_MAX;
+    }
     home->staged_bytes = tree->count * ENTRY_BYTES;
     int stage = open_stage(home);
     if (stage < 0) {
