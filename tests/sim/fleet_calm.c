@@ -177,6 +177,24 @@ static void list_refused(struct fleet *fleet)
     }
 }
 
+/*
+ * A learner has moved before it learned of its admission, and its --join has then led to a copy of
+ * a member. Neither side has an address of the other, so its operator gives it the leader's URL.
+ */
+static void restart_misled(struct fleet *fleet)
+{
+    const struct machine *leader = fleet_leader(fleet);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && leader != NULL; seat++) {
+        struct machine *learner = fleet_member(fleet, settled_of(fleet), seat);
+        if (learner != NULL && learner->replica != NULL &&
+            fleet_host(fleet, learner)->has_url &&
+            !fleet_host(fleet, learner)->has_config && !reaches_member(fleet, learner) &&
+            leader->routes[seat] != learner->address) {
+            machine_crash(learner, 100 * MS);
+        }
+    }
+}
+
 /* Lets time pass until nothing is left to happen. False: the seed ends. */
 static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
 {
@@ -187,6 +205,7 @@ static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
         pass(fleet, 100 * MS);
         edit_learners(fleet);
         list_refused(fleet);
+        restart_misled(fleet);
         const struct machine *leader = fleet_leader(fleet);
         label = "the cluster";
         lack = leader == NULL ? "has no leader" : NULL;
@@ -470,7 +489,7 @@ static void switch_others_off(struct fleet *fleet)
         struct machine *machine = &fleet->machines.at[i];
         machine->frame_count = 0;
         if (fleet->hosts[i].is_used &&
-            (fleet->hosts[i].has_left ||
+            (fleet->hosts[i].has_left || fleet->hosts[i].is_stray ||
              configs_seats_of(settled_of(fleet), machine->incarnation) == 0)) {
             fleet_discard(fleet, machine);
         }
