@@ -95,14 +95,19 @@ is 'nor is a delete by prefix' '4 2 2' "$(interrupted "consens clear big/ --forc
 like '... and the reason is given' 'server/limits/history' "$(cat err)"
 
 for i in 1 2 3 4 5; do consens put large/m$i --file megabyte --quiet; done
-began=$(now_ms)
 background log sync large/ large
 until_true 30 test -e large/m1
 set_key large/a 1
 soon 'a change of a large directory is delivered' has large/a 1
-set_key large/a 2
-soon '... and so is the next one' has large/a 2
-below '... after a pause that lets old versions expire' $(($(now_ms) - began)) 3320
+# 16 versions of a megabyte fit into 10 s. Five need not wait, and each further one waits 0.83 s.
+began=$(now_ms)
+for i in 1 2 3 4 5 6 7 8; do
+    { echo $i && cat megabyte; } >changed
+    consens put large/m1 --file changed --quiet
+    until_true 30 cmp -s changed large/m1
+done
+soon 'so are large changes' cmp -s changed large/m1
+below '... after pauses that let old versions expire' $(($(now_ms) - began)) 2490
 end_job TERM
 
 # ---- a crash, or a full disk, at each call that changes a file
