@@ -60,6 +60,16 @@ write_all() { # prefix, first lease
     must etcd root auth/role/grant "{\"name\": \"$1-role\", \"perm\": {\"permType\": \"READWRITE\", \"key\": \"$key\"}}"
     must etcd root auth/user/add "{\"name\": \"$1-account\", \"password\": \"$1-password\"}"
     must etcd root auth/user/grant "{\"user\": \"$1-account\", \"role\": \"$1-role\"}"
+
+    must cli root token add "$1-team" --write "$1/team/" --delegate --ttl 3650d --quota 1M && cp out "$user-team"
+    must cli "$user-team" token add "$1-team/ci" --write "$1/team/" --ttl 3600d && cp out "$user-child"
+    must cli root token set "$1-team" --write "$1/team/" --read shared/ --quota 2M
+    must cli "$user-child" put "$1/team/secret" leaked
+    must cli "$user-child" put "$1/team/secret" replaced
+    must cli root erase "$1/team/secret"
+    must cli "$user-child" put "$1/team/undone" back --ttl 8000h
+    must cli "$user-child" del "$1/team/undone"
+    must cli root undo "$(field 0 revision)" --yes
     must etcd root kv/compaction "{\"revision\": $(($(field 0 revision) - 3))}"
 }
 

@@ -153,7 +153,7 @@ tier_check_release() {
     step rollback-model counts env ROUNDS=100 bash tests/system/rollback/model.sh
     step rejoin counts env FAULTS=all bash tests/system/members/rejoin.sh
     step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
-    step data-of-older counts env RELEASES='0.6.0 0.7.0 0.8.0' bash tests/system/released/pinned_data.sh
+    step data-of-older counts env RELEASES='0.6.0 0.7.0 0.8.0 0.9.0' bash tests/system/released/pinned_data.sh
     step recover-older counts env FORMATS=all bash tests/system/restores/recover_released.sh
     step bootstrap-crashes counts env ROUNDS=60 bash tests/system/restores/bootstrap_crashes.sh
     step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh

@@ -9,7 +9,7 @@ cd "$work" || exit 1
 mkdir earlier current
 free_ports 5
 
-for release in ${RELEASES:-0.9.0 0.10.0}; do
+for release in ${RELEASES:-0.10.0 0.11.0}; do
     pinned=$here/../released/$release
     xz -dc "$pinned/results.json.xz" >earlier/open
     "$same/record.py" "$consens" "$work/open" "$(IFS=, && echo "${ports[*]}")" "$pinned/open.txt" >current/open
