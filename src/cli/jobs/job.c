@@ -318,7 +318,8 @@ static void receive_report(struct child_job *job)
     job->code = child_exit_code(report.status);
     job->killed_by = WIFSIGNALED(report.status) ? WTERMSIG(report.status) : 0;
     job->has_ended = true;
-    if (WIFEXITED(report.status) && !job->is_interrupted && !job->is_overdue) {
+    if (WIFEXITED(report.status) && !job->is_interrupted && !job->is_overdue &&
+        (job->code == 0 || !job->must_succeed)) {
         dismiss_subreaper(job);
     } else {
         job_end(job, job->grace_ms);

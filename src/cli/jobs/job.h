@@ -4,7 +4,8 @@
  *
  * A command ends normally if it exits and no SIGTERM, SIGINT, SIGQUIT or SIGHUP has arrived. Its
  * daemons then keep running. In every other case the job lasts until all its processes have exited:
- * they receive SIGTERM, and SIGKILL after `grace_ms`.
+ * they receive SIGTERM, and SIGKILL after `grace_ms`. With `must_succeed`, only an exit with 0 is
+ * normal.
  *
  * A process that outlasts SIGKILL by 5 s is a survivor. It is named on stderr, and the job ends
  * without it, unless the caller `awaits_survivors`.
@@ -35,6 +36,7 @@ struct child_job {
     bool has_ended;        // the command has, although its descendants may still run
     bool has_survivor;     // the last job has left one; `code` is then CLI_OS_ERROR
     bool awaits_survivors; // set by the caller, as long as it holds a lock for the job
+    bool must_succeed;     // set by the caller, if a failed job is run again at once
     sigset_t old_mask;     // the signal mask before job_open()
     // Private:
     const char *command;

@@ -305,6 +305,7 @@ int cli_run_lock(struct remote *remote)
     }
     lock_keys_init(&lock.keys);
     job_open(&lock.job);
+    lock.job.must_succeed = options->period != NULL;
     const uint64_t end_ms = clock_boot_ms() + wait_ms;
     code = inherit_fences(&lock, may_be_foreign);
     code = code == CLI_OK ? lock_period_check(&lock, &period) : code;

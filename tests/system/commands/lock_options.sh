@@ -104,6 +104,8 @@ like 'a value cannot pass for a semaphore' 'another --value 2$' "$(try m --value
 
 # ---- --every. The periods are long, so that none ends during the test.
 is 'a failure is not recorded' 7 "$("$consens" lock t/e --every 365d -- sh -c 'exit 7'; echo $?)"
+"$consens" lock t/e --every 365d -- sh -c 'exec 9>e.place; flock 9; sleep 20 & exit 7' >out
+is '... and leaves no process that would run beside the next attempt' '7 free' "$? $(flock -n e.place echo free)"
 "$consens" lock t/e --every 365d -- sh -c 'trap "exit 0" TERM; touch e.started; while :; do sleep 0.05; done' &
 helpers+=($!)
 started e && kill $! && wait $!
