@@ -75,7 +75,7 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
     X(CS_QUOTA_EXCEEDED, "quota_exceeded", 507, NO, true,                           \
       "this write would exceed the quota of this user, which it shares with its "   \
       "parent or children, and was not applied. Delete keys, or ask an "            \
-      "administrator for a larger quota; `consens whoami` shows it")
+      "administrator for a larger quota")
 // clang-format on
 
 enum cs_status {

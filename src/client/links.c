@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/text.h"
 #include "config/members.h"
 #include "protocol/wire/client_request.h"
 
@@ -690,17 +691,21 @@ bool links_have_denial(const struct links *links)
     return is_any;
 }
 
-/* True if the next link with an address has the same denial: its long text is then shown once. */
-static bool is_denial_repeated(const struct links *links, uint32_t index)
+/* At a URL, the node appends advice for HTTP clients to the denial of its client port. */
+static bool repeats_denial(const struct link *link, const struct link *earlier)
 {
-    const struct link *link = &links->items[index];
-    for (uint32_t i = index + 1; i < links->count; i++) {
-        if (links->items[i].address[0] != '\0') {
-            return link->denial != LINK_NOT_DENIED &&
-                   links->items[i].error == link->error;
-        }
+    return link->denial != LINK_NOT_DENIED && earlier->denial != LINK_NOT_DENIED &&
+           earlier->error[0] != '\0' && text_begins(link->error, earlier->error);
+}
+
+/* Returns the first link with the denial of this one: its long text is shown only once. */
+static uint32_t find_first_denied(const struct links *links, uint32_t index)
+{
+    uint32_t first = 0;
+    while (first < index && !repeats_denial(&links->items[index], &links->items[first])) {
+        first++;
     }
-    return false;
+    return first;
 }
 
 /* True if a node responds at its URL, but not at the client port that it reports. */
@@ -759,10 +764,10 @@ void links_add_errors(const struct links *links, struct error *message)
     }
     for (uint32_t i = 0; i < links->count; i++) {
         const struct link *link = &links->items[i];
-        if (is_denial_repeated(links, i)) {
-            error_add(message, "%s%s", separator, link->address);
-            separator = ", ";
-        } else if (is_blocked(links, i)) {
+        if (find_first_denied(links, i) < i) {
+            continue;
+        }
+        if (is_blocked(links, i)) {
             error_add(message,
                       "%s%s, the client port of %s: %s (open that port in the firewall, "
                       "or pass a tcp:// address that reaches it; behind a port mapping, "
@@ -770,8 +775,13 @@ void links_add_errors(const struct links *links, struct error *message)
                       separator, link->address, link->endpoint, link->error);
             separator = "; ";
         } else if (problem_of(links, i) != nullptr) {
-            error_add(message, "%s%s: %s", separator, label_of(link),
-                      problem_of(links, i));
+            error_add(message, "%s%s", separator, label_of(link));
+            for (uint32_t later = i + 1; later < links->count; later++) {
+                if (find_first_denied(links, later) == i) {
+                    error_add(message, ", %s", label_of(&links->items[later]));
+                }
+            }
+            error_add(message, ": %s", problem_of(links, i));
             separator = "; ";
         }
     }

@@ -96,7 +96,12 @@ static int check_answer(const struct undo_pages *pages,
     if (answer->code != CONSENS_OK) {
         console_clear_progress();
     }
-    return remote_check(pages->remote, answer);
+    const int code = remote_check(pages->remote, answer);
+    if (answer->code == CONSENS_FORBIDDEN && undo_pages_range(pages).key.bytes == 0) {
+        log_message("consens %s: a prefix limits this to the keys that you may use",
+                    pages->remote->command);
+    }
+    return code;
 }
 
 /* Stays with the node that has the history, because that node keeps it for the next pages. */

@@ -43,6 +43,7 @@ gives 0 'no field .*https_only.* 400' web pay -XPATCH "$(url 1)/-/tokens/pay/ci"
 gives 0 'nothing to change.* 400' web pay -XPATCH "$(url 1)/-/tokens/pay/ci" -d '{}'
 gives 0 'needs --partial|partial.* 400' web pay -XPATCH "$(url 1)/-/tokens/pay/ci" -d '{"read":["pay/a"]}'
 gives 0 'ok +200' web pay -XPOST "$(url 2)/-/tokens/pay/ci/confirm"
+gives 6 'a prefix limits this' as pay undo 1
 
 timeout 30 "$consens" watch pay/app/ --endpoints "$(url 1)" --token-file ci >watched 2>&1 &
 watcher=$!
@@ -56,6 +57,8 @@ is 'the expiry ends a watch on an open CURVE connection' 6 $?
 wait $streamer
 like 'and a stream of HTTP' 'unauthorized' "$(cat streamed)"
 gives 6 'has expired' as ci get pay/app/k
+is '... which is said once for all ports' 1 \
+    "$("$consens" get pay/app/k --endpoints "$(url 0),$(url 1),$(url 2)" --token-file ci 2>&1 | grep -o 'has expired' | wc -l)"
 gives 0 'has expired.* 401' web ci "$(url 2)/-/whoami"
 gives 0 updated as pay token set pay/ci --ttl never
 gives 0 v as ci get pay/app/k
