@@ -440,7 +440,7 @@ rotate() { # WHAT PATTERN
     is "$1" "0 $(secrets 1) $(secrets 1)" "$code $(secrets 2) $(secrets 3)"
 }
 follow 1 'openssl rand' && cp m1/root/new-secret m2/root && cp m1/root/new-secret m3/root
-rotate "all nodes load a second secret" '\Acat new-secret'
+rotate "all nodes load a second secret" 'r new-secret'
 rotate "put it first" '1e cat'
 rotate "and drop the old one" '\Ainstall .* new-secret'
 follow 1 '>ca.new'
