@@ -14,6 +14,8 @@ for release in ${RELEASES:-0.10.0 0.11.0}; do
     xz -dc "$pinned/results.json.xz" >earlier/open
     "$same/record.py" "$consens" "$work/open" "$(IFS=, && echo "${ports[*]}")" "$pinned/open.txt" >current/open
     is "$release: both directories and the backup open" 0 $?
-    "$same/compare.py" "$pinned/differences.txt" earlier current
+    # A difference from a later release is one from this release too.
+    mapfile -t later < <(printf '%s\n' "$pinned"/../0.*/differences.txt | sort -V | sed "0,\\|/$release/differences|d")
+    "$same/compare.py" "$pinned/differences.txt" earlier current "${later[@]}"
     is "$release: all differences are on the list" 0 $?
 done
