@@ -6,8 +6,8 @@ echo '#include "front/rest/assets.h"'
 index=0
 for file; do
     index=$((index + 1))
-    case $file in # JSON loses its indentation, to stay within the limit of assets.h
-    *.json) bytes=$(sed 's/^ *//' "$file" | od -An -v -tu1) ;;
+    case $file in # JSON loses the spaces between its tokens, to stay within the limit of assets.h
+    *.json) bytes=$(LC_ALL=C sed -E 's/("(\\.|[^"\\])*")| +/\1/g' "$file" | tr -d '\n' | od -An -v -tu1) ;;
     *) bytes=$(od -An -v -tu1 "$file") ;;
     esac
     echo "static const uint8_t file_${index}[] = {"

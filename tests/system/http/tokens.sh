@@ -137,7 +137,7 @@ walk stranger-wrong-probe "$wrong" own open
 is "strangers learn only the node's name" "Consens-Node" \
     "$(grep -ohiE '^(consens-[a-z-]*|etag|allow)' stranger-*.head.* | sort -u)"
 walk visitor '' own page
-is "a stranger gets the whole of a large file" "" "$(cmp visitor.body.1 <(sed 's/^ *//' "$here/../../src/front/rest/openapi.json") 2>&1)"
+is "a stranger gets the whole of a large file" "" "$(cmp <(jq -c . visitor.body.1) <(jq -c . "$here/../../src/front/rest/openapi.json") 2>&1)"
 is "and is led to the page" 302 "$(code -H 'Sec-Fetch-Mode: navigate' "$node/")"
 walk none "$none" 403 'read write monitor admin'
 walk reader "$reader" 403 'write monitor admin'
