@@ -746,6 +746,18 @@ static const char *label_of(const struct link *link)
     return link_has_transport(link) ? link->endpoint : link->address;
 }
 
+/* Names the link, and all later ones with its denial. */
+static void add_problem(const struct links *links, uint32_t index, struct error *message)
+{
+    error_add(message, "%s", label_of(&links->items[index]));
+    for (uint32_t later = index + 1; later < links->count; later++) {
+        if (find_first_denied(links, later) == index) {
+            error_add(message, ", %s", label_of(&links->items[later]));
+        }
+    }
+    error_add(message, ": %s", problem_of(links, index));
+}
+
 void links_add_errors(const struct links *links, struct error *message)
 {
     const char *separator = ": ";
@@ -775,13 +787,8 @@ void links_add_errors(const struct links *links, struct error *message)
                       separator, link->address, link->endpoint, link->error);
             separator = "; ";
         } else if (problem_of(links, i) != nullptr) {
-            error_add(message, "%s%s", separator, label_of(link));
-            for (uint32_t later = i + 1; later < links->count; later++) {
-                if (find_first_denied(links, later) == i) {
-                    error_add(message, ", %s", label_of(&links->items[later]));
-                }
-            }
-            error_add(message, ": %s", problem_of(links, i));
+            error_add(message, "%s", separator);
+            add_problem(links, i, message);
             separator = "; ";
         }
     }
