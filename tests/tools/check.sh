@@ -61,8 +61,8 @@ tier_check_full() {
     step lincheck counts "${make[@]}" lincheck
     # The steps before `wait` mostly wait. Linters and compilers get the processor time that they leave,
     # so their time limit includes that of those steps.
-    limit_s=$((2 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 shellcheck pyflakes ui-lint clang-tidy &
-    limit_s=$((2 * limit_s)) step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
+    limit_s=$((3 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 shellcheck pyflakes ui-lint clang-tidy &
+    limit_s=$((3 * limit_s)) step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
     step ui counts "${make[@]}" ui

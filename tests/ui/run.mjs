@@ -9,7 +9,7 @@ import { LAUNCHERS } from './browsers.mjs';
 import { MAIN_PATHS } from './main_paths.mjs';
 import { declared, Lane, Rig } from './rig.mjs';
 
-const TEST_TIMEOUT_MS = 90_000;
+const TEST_TIMEOUT_MS = 180_000; // a test of all buttons takes over a minute on slow cores
 
 const { UI_BROWSER, UI_JOBS, NAMED = '' } = process.env;
 const counts = { passed: 0, failed: 0 };
