@@ -579,6 +579,11 @@ void paxos_step(struct paxos_core *core,
         reads_pump(core);
         adoption_maybe_end(core);
     }
+    // The tick after a Fetch may have taken over. That ballot then has no promise any more (A8).
+    if (!ballot_is_none(effects->serve.ballot) &&
+        !ballot_equal(effects->serve.ballot, core->promised)) {
+        effects->serve = (struct paxos_serve){0};
+    }
     offer_tell_pull(core);
     effects->after_sync_token = core->last_token;
     // The record carries the decided slot after this step: after a restart at most one window of
