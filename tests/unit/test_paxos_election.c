@@ -112,6 +112,29 @@ static void node_takes_over_when_a_quorum_is_unhappy(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void fetch_is_not_served_in_the_step_that_takes_over(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    struct paxos_ballot ballot = paxos_rig_make_follower(&rig, 4);
+    struct answer answers[] = {{0}, {.is_silent = true}, unhappy(2)};
+    struct paxos_message fetch = paxos_rig_message(PAXOS_FETCH, 1, &rig);
+    fetch.ballot = ballot;
+    fetch.fetch.first = 1;
+    fetch.fetch.last = 4;
+    for (int i = 0; i < 4 * ROUNDS && rig.view.role != PAXOS_PREPARING; i++) {
+        uint64_t round = round_asked(&rig);
+        if (round != 0) {
+            answer_round(&rig, round, answers);
+        }
+        rig.now_ms = rig.view.next_tick_ms; // so the step of the Fetch ticks too
+        paxos_rig_receive(&rig, &fetch);
+        assert_int_equal(rig.effects.serve.wanted, rig.view.role != PAXOS_PREPARING);
+    }
+    assert_int_equal(rig.view.role, PAXOS_PREPARING);
+    paxos_rig_fini(&rig);
+}
+
 static void node_does_not_take_over_alone(void **state)
 {
     (void)state;
@@ -609,6 +632,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leader_is_happy_while_a_quorum_stands_under_its_ballot),
         cmocka_unit_test(node_takes_over_when_a_quorum_is_unhappy),
+        cmocka_unit_test(fetch_is_not_served_in_the_step_that_takes_over),
         cmocka_unit_test(node_does_not_take_over_alone),
         cmocka_unit_test(gated_voters_do_not_make_a_quorum),
         cmocka_unit_test(one_happy_voter_holds_everybody_back),
