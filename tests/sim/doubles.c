@@ -19,6 +19,16 @@ struct node *doubles_at(struct world *world, uint32_t seat)
     return is_double ? double_of(world) : &world->nodes[seat];
 }
 
+/* The disk of the last copy is reused. Its seat has held these slots all the same (I9). */
+static void discard_disk(struct world *world, const struct node *copy)
+{
+    const struct shadow_log *log = &copy->shadow.durable;
+    struct node *member = &world->nodes[copy->seat];
+    if (copy->boot != 0 && log->length > member->lost_length) {
+        member->lost_length = log->length;
+    }
+}
+
 static bool begin(struct world *world, struct node *node)
 {
     struct node *copy = double_of(world);
@@ -27,6 +37,7 @@ static bool begin(struct world *world, struct node *node)
         image->log.config.started == 0) {
         return false;
     }
+    discard_disk(world, copy);
     copy->seat = node->seat;
     copy->stays_down = false;
     copy->loss = LOSS_DOUBTED;
