@@ -77,6 +77,7 @@ free_ports 1 && etcd_ports=() && start 0 CONSENS_LIMITS_HISTORY=16M && until_tru
 CONSENS_ENDPOINTS=$(url 0) log=node-0.log
 head -c 1000000 /dev/urandom >value
 code -XPUT "$(url 0)/app/[1-20]?ttl=1h" --data-binary @value >out
+rm keys.snapshot # of the other cluster
 { consens put app/0 owned --owner app/9 && consens snapshot save keys.snapshot && consens clear app/ --force; } >out
 find_revision 'address=127.0.0.1 deleted=21'
 like 'the history has lost it' changes_lost "$(follow 'export .*--revision' 2>&1)"
