@@ -402,6 +402,25 @@ static bool anchor_data(const struct settings_source *source,
                      source->file, settings->data_directory, beside);
 }
 
+/*
+ * A node without a name has the default directory itself. A named one that joins it must not live
+ * in there, or it would be deleted with it. It gets DEFAULT-NAME, and keeps that from then on.
+ */
+static void maybe_move_apart(struct settings *settings)
+{
+    char apart[sizeof SETTINGS_DATA_DEFAULT "-" + SETTINGS_NAME_BYTES];
+    (void)snprintf(apart, sizeof apart, SETTINGS_DATA_DEFAULT "-%s",
+                   settings->nodes[settings->node_index].name);
+    bool is_new = strcmp(settings->data, settings->data_directory) != 0 &&
+                  access(settings->data_directory, F_OK) != 0;
+    bool would_nest = settings->join_url[0] != '\0' &&
+                      access(SETTINGS_DATA_DEFAULT "/superblock", F_OK) == 0;
+    if (is_new && (would_nest || access(apart, F_OK) == 0)) {
+        memcpy(settings->data, apart, sizeof apart);
+        name_directory(settings);
+    }
+}
+
 static bool choose_directory(const struct settings_source *source,
                              struct settings *settings,
                              struct error *out_error)
@@ -419,6 +438,9 @@ static bool choose_directory(const struct settings_source *source,
                        address_split(own->http).port);
     }
     name_directory(settings);
+    if (!is_given && !is_numbered) {
+        maybe_move_apart(settings);
+    }
     bool is_from_file =
         is_given && source->data == NULL && !is_set(source, "CONSENS_DATA");
     return !is_from_file || anchor_data(source, settings, out_error);
