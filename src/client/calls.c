@@ -603,7 +603,10 @@ static void refuse(struct calls *calls,
     }
     if (is_again) {
         outcome_move(&call->outcome, &refusal); // reported if the deadline passes
-        links_avoid(&calls->links, call->link);
+        // The level is the cluster's, and the next node may be too old to understand the request.
+        if (response->result.status != CS_OLD_RELEASE) {
+            links_avoid(&calls->links, call->link);
+        }
         schedule_retry(calls, call, now_ms);
         return;
     }

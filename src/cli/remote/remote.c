@@ -122,8 +122,8 @@ void remote_print_word(const struct remote *remote, const struct consens_answer 
 static bool has_cleared_nothing(const struct remote *remote,
                                 const struct consens_answer *answer)
 {
-    return remote->operation == OP_CLEAR &&
-           view_is_text(view_of(answer->value, answer->value_bytes), "0");
+    return remote->operation == OP_CLEAR && answer->value != NULL &&
+           strcmp(answer->value, "0") == 0;
 }
 
 /* A read has the names of HTTP's JSON form. A write's `revision` is the one that it made. */
@@ -213,17 +213,21 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
 
 bool remote_is_too_old(const struct consens_answer *answer)
 {
-    return answer->code == CONSENS_MALFORMED && answer->detail != NULL &&
-           strstr(answer->detail, "op is none of") != NULL;
+    return answer->code == CONSENS_MALFORMED &&
+           (strstr(answer->detail, "op is none of") != NULL ||
+            strstr(answer->detail, "a token has no field") != NULL);
 }
 
 int remote_check(const struct remote *remote, const struct consens_answer *answer)
 {
+    struct consens_answer refusal;
     if (remote_is_too_old(answer)) {
-        log_message("consens %s: this needs a node of release 0.11.0 or later. Upgrade "
-                    "the nodes, or use the program of the cluster's release",
-                    remote->command);
-        return CLI_NOT_APPLIED;
+        refusal = *answer;
+        refusal.code = CONSENS_OLD_RELEASE;
+        refusal.word = consens_code_word(refusal.code);
+        refusal.detail = "this needs a node of release 0.11.0 or later. Upgrade the "
+                         "nodes, or use the program of the cluster's release";
+        answer = &refusal;
     }
     int code = remote_exit_code(answer);
     if (code != CLI_OK && remote->is_json) {

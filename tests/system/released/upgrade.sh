@@ -105,6 +105,11 @@ is '... and it takes no offense at the reports of the others' '' \
     "$(as_root "$(url 2)/-/status" | jq -r '.warnings[] | select(test("rejected"))')"
 names_release() { as_root "$(url 2)/-/status" | grep -F "n1 runs release $own, and n3 runs $release"; }
 succeeds "... and names their release, $own" until_true 30 names_release
+refusals() { # NODE: of requests that need level 7
+    local asked=(--endpoints "$(url "$1")" --token-file root --json --timeout 1s)
+    { "$consens" token add timed --read app/ --ttl 1h "${asked[@]}"; "$consens" erase app/x "${asked[@]}"; } | jq -r .code | xargs
+}
+is 'nodes of both releases refuse what needs level 7 alike' 'old_release old_release,old_release old_release' "$(refusals 0),$(refusals 2)"
 add_token "$consens" mixed --write app/
 succeeds "a token from this release works on $release" curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
 succeeds 'a replica of this release joins' start_replica
