@@ -260,6 +260,8 @@ static bool check_options(const struct lock_options *options,
     } else if (options->value != NULL && text_begins(options->value, SEMAPHORE_START)) {
         log_message("consens lock: a value that begins with \"" SEMAPHORE_START
                     "\" marks a lock with --holders; choose another --value");
+    } else if (keys->name[0] == '\0') {
+        log_message("consens lock: the name is empty; pass one such as locks/app");
     } else if (strlen(keys->name) > lock_keys_name_bytes_max(keys)) {
         log_message("consens lock: the name is too long: it has at most %zu bytes",
                     lock_keys_name_bytes_max(keys));

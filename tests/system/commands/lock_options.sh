@@ -34,6 +34,7 @@ seat_of() { sed 's/=.*//; s,%2F,/,g' "$1.fence"; }
 # ---- --value
 hold v-1 --value 10.0.0.1:80
 started v-1
+is 'an empty name is refused' 'consens lock: the name is empty; pass one such as locks/app' "$("$consens" lock '' -- true 2>&1)"
 is 'a leader publishes its value' 10.0.0.1:80 "$("$consens" get t/v)"
 is 'a rival with the same value loses' 'consens lock: t/v is held by 10.0.0.1:80 3' "$(try v --value 10.0.0.1:80)"
 hold v-2 --value 10.0.0.1:80
