@@ -95,6 +95,7 @@ kill_nine 0
 rm -r consens-data* backups/* etc
 PATH=${consens%/*}:$PATH follow 'age -d'
 is 'after the loss of the machine, the newest copy comes back' 0 $?
+is '... for its owner only' 600 "$(stat -c %a keys.snapshot)"
 free_ports 3
 for i in 0 1 2; do
     CLUSTER=$(others $i) PORT=${ports[i]} CONSENS_LOG_SEGMENT=40M "$consens" snapshot restore keys.snapshot >out && start $i

@@ -74,6 +74,7 @@ finish_counting
 
 follow 'snapshot save -'
 like 'the backup on the host is whole' 'keys' "$(consens snapshot verify keys.snapshot)"
+is '... and private' 600 "$(stat -c %a keys.snapshot)"
 inside n1 put app/greeting later >/dev/null
 is 'the first start has used up its order' '' "$(find volumes -name bootstrap)"
 order down >/dev/null
