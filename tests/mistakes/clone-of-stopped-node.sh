@@ -8,6 +8,8 @@ for try in $tries; do
     put_acknowledged 0 first 1
     clone_into old 2
     put_acknowledged 2 order paid
+    await_disks 2
+    never_lies 1 0 1 # meanwhile n2's heartbeats tell the others how far its disk is (G3)
     stop 2
     cp -a "$work/d" "$work/copy"
     cp -a "$work/d" "$work/late"

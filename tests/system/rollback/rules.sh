@@ -117,7 +117,7 @@ began=$(now_ms)
 on_terminal rollback m/ --revision "$past" --yes >shown
 below "$keys keys go back, in ms" 20000 $(($(now_ms) - began))
 is '... all of them' "$wanted" "$(contents m/)"
-[ "$keys" -lt 100000 ] || like '... with a count of its progress' '[0-9]+ keys' "$(tr '\r' '\n' <shown | grep -m1 -x '[0-9,]* keys')"
+[ "$keys" -lt 100000 ] || like '... with a count of its progress' '[0-9]+ keys' "$(grep -m1 -o '^[0-9,]* keys' shown)"
 is '... without a file' '' "$(ls tmp)"
 again=$(grep -m1 -e --as-of shown)
 c del m/000001 >out
