@@ -229,7 +229,7 @@ def streams(node, front):
 def polls(node, front):
     for _ in range(15 if front is ZeroMq else 0):  # the port also limits each connection
         client = node.connect_root()
-        for _ in range(2000):
+        for _ in range(1920):  # in all, just below the 15/17 of the table that one team may have
             client.ask("get", "absent", {"wait_ms": 60000})
         client.connection()
     return exhaust(node, front, front.poll, on_one_connection=True)
