@@ -55,6 +55,7 @@ static uint64_t highest_of(const struct histogram *histogram, uint32_t index)
         return index;
     }
     uint32_t shift = index / half - 1;
+    CHECK(shift < 64);
     uint64_t head = index - (uint64_t)shift * half;
     return ((head + 1) << shift) - 1;
 }

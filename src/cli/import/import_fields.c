@@ -164,7 +164,7 @@ static const char *name_of(enum field field)
 static bool read_text(const struct object *object, enum field field, struct cs_view *out)
 {
     struct reader reader = reader_over(object->values[field], false);
-    *out = reader_take_bytes(&reader, SIZE_MAX);
+    *out = has(object, field) ? reader_take_bytes(&reader, SIZE_MAX) : view_of(NULL, 0);
     return !has(object, field) || !reader.has_failed ||
            error_set(object->error, "\"%s\" is not a string: put it in quotes",
                      name_of(field));

@@ -105,13 +105,13 @@ static void
 put_lines(const struct health_probe *probe, uint32_t problems, struct cs_buffer *out)
 {
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
-        bool has_failed = (CHECKS[i].problems & problems) != 0;
-        if (is_made(probe, i, problems)) {
-            text_append(out, has_failed ? "[-]" : "[+]");
-            text_append(out, CHECKS[i].name);
-            text_append(out, has_failed ? " failed: " : " ok");
-            text_append(out, has_failed ? CHECKS[i].reason : "");
-            text_append(out, "\n");
+        if (!is_made(probe, i, problems)) {
+            continue;
+        }
+        if ((CHECKS[i].problems & problems) != 0) {
+            text_format(out, "[-]%s failed: %s\n", CHECKS[i].name, CHECKS[i].reason);
+        } else {
+            text_format(out, "[+]%s ok\n", CHECKS[i].name);
         }
     }
 }

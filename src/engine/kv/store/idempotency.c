@@ -608,6 +608,7 @@ static void pass_entry(struct idempotency *table)
 {
     struct idempotency_save *save = &table->save;
     struct entry *entry = save->next;
+    CHECK(entry != NULL);
     entry->saved = save->number & INT32_MAX;
     save->next = --save->left_count > 0 ? entry : NULL;
     while (save->next != NULL && !is_unsaved(table, save->next)) {
