@@ -1,5 +1,6 @@
 #include "config/etcd/apply.h"
 
+#include "base/check.h"
 #include "base/log.h"
 #include "config/etcd/members.h"
 
@@ -617,10 +618,9 @@ static void a_message_with_our_flags_says_what_to_use(void **state)
 int main(void)
 {
     FILE *file = fopen("config/docs/as-etcd.md", "r");
-    if (file == NULL || fread(manual, 1, sizeof manual - 1, file) == 0 ||
-        fclose(file) != 0) {
-        return 1;
-    }
+    CHECK(file != NULL);
+    CHECK(fread(manual, 1, sizeof manual - 1, file) > 0);
+    CHECK(fclose(file) == 0);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_manual_lists_each_setting_under_its_treatment),
         cmocka_unit_test(no_setting_without_effect_passes_in_silence),

@@ -1,6 +1,7 @@
 /*
  * The names and URLs of etcd's members, from directories as the releases of etcd leave them (C12).
  */
+#include "base/check.h"
 #include "etcd/file/directory.h"
 #include "etcd/file/layout.h"
 #include "unit/support/bolt_file.h"
@@ -45,7 +46,7 @@ static struct error json_of(const char *text)
 static void write_file(const char *path, const struct cs_buffer *content)
 {
     FILE *stream = fopen(path, "w");
-    assert_non_null(stream);
+    CHECK(stream != NULL);
     assert_int_equal(fwrite(content->data, 1, content->bytes, stream), content->bytes);
     assert_int_equal(fclose(stream), 0);
 }

@@ -1,6 +1,7 @@
 /*
  * etcd's WAL: which damage is refused, the effects of its entries, and the members (C12).
  */
+#include "base/check.h"
 #include "engine/kv/auth/accounts.h"
 #include "engine/kv/records/import.h"
 #include "engine/replica/origin.h"
@@ -44,7 +45,7 @@ static struct bolt_file begin_database(void)
         (void)fclose(database);
     }
     database = tmpfile();
-    assert_non_null(database);
+    CHECK(database != NULL);
     return bolt_file_begin(fileno(database), 512);
 }
 

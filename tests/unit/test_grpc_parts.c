@@ -1,6 +1,7 @@
 /* Large gRPC messages: requests, a response in parts, and unread events. */
 #include "unit/support/grpc_client.h"
 
+#include "base/check.h"
 #include "etcd/grpc/stream.h"
 
 enum { MESSAGE_BYTES = 40000 };
@@ -34,6 +35,7 @@ static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
 
     take_data(&data);
     assert_int_equal(data.bytes, PREFIX_BYTES + MESSAGE_BYTES);
+    CHECK(data.data != NULL);
     struct arena arena = {0};
     struct error error;
     assert_non_null(message_unpack(&pb__range_response__descriptor,

@@ -1,4 +1,5 @@
 /* The cluster level (K3). A node stands for another release by the numbers of its heartbeats. */
+#include "base/check.h"
 #include "cli/cli.h"
 #include "engine/kv/state.h"
 #include "engine/paxos/core.h"
@@ -80,6 +81,7 @@ static uint32_t lower_the_level(void)
             nodes->node[seat].replica->kv->level = LEVEL_USERS;
         }
     }
+    CHECK(nodes->node[0].replica != NULL);
     return nodes->node[0].replica->view.leader_index;
 }
 

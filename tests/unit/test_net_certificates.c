@@ -1,6 +1,7 @@
 // Issuing, loading and reloading certificates. The test passes the time.
 #include "net/http/certificates.h"
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "net/crypto/keyring.h"
@@ -183,6 +184,7 @@ static void rewrite_start(const char *name, long from_now_s)
     EVP_PKEY *signer = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     assert_non_null(X509_gmtime_adj(X509_getm_notBefore(certificate), from_now_s));
     assert_true(X509_sign(certificate, signer, EVP_sha256()) > 0);
+    CHECK(file != NULL);
     assert_int_equal(PEM_write_X509(file, certificate), 1);
     assert_int_equal(fclose(file), 0);
     EVP_PKEY_free(signer);
@@ -229,7 +231,8 @@ static void copy_as_utf16(const char *from, const char *to)
 {
     FILE *narrow = fopen(from, "r");
     FILE *wide = fopen(to, "w");
-    assert_true(narrow != NULL && wide != NULL && fputs("\xff\xfe", wide) >= 0);
+    CHECK(narrow != NULL && wide != NULL);
+    assert_true(fputs("\xff\xfe", wide) >= 0);
     for (int byte = 0; (byte = fgetc(narrow)) != EOF;) {
         assert_int_equal(fprintf(wide, "%c%c", byte, 0), 2);
     }

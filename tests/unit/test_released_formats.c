@@ -6,6 +6,7 @@
  *
  * The numbers of a sample differ from each other, so that exchanging two fields changes its bytes.
  */
+#include "base/check.h"
 #include "base/hex.h"
 #include "engine/kv/auth/accounts.h"
 #include "engine/kv/auth/token_commands.h"
@@ -54,7 +55,7 @@ static struct {
 
 static uint64_t bit(uint64_t number)
 {
-    assert_true(number < 64);
+    CHECK(number < 64);
     return UINT64_C(1) << number;
 }
 
@@ -657,7 +658,7 @@ static void bytes_and_digests_are_the_released_ones(void **state)
     (void)state;
     static char line[TEXT_BYTES_MAX];
     FILE *file = fopen(PATH, "r");
-    assert_non_null(file);
+    CHECK(file != NULL);
     const char *made = samples.text;
     for (; fgets(line, sizeof line, file) != NULL; made += strlen(line)) {
         if (strncmp(made, line, strlen(line)) != 0) {

@@ -155,6 +155,7 @@ static void hand_over(struct listener *listener, struct connection *connection)
 static void discard_input(struct listener *listener, struct connection *connection)
 {
     char ignored[DISCARD_BYTES];
+    // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the socket is non-blocking
     ssize_t got = read(connection->descriptor, ignored, sizeof ignored);
     if (got > 0 || (got < 0 && errno == EAGAIN)) {
         await_input(listener, connection);
