@@ -43,5 +43,5 @@ ROWS = {
     "libconsens": library("${LOCK_HOLDER:-build/release/lock-holder} $CONSENS_ENDPOINTS $CONSENS_USER $CONSENS_PASSWORD", "password",
                           is_ours=True),
     "lock": Row("$HERE/lock.sh", lock="$ROW/lock", is_ours=True),
-    "sync": Row("""$CONSENS sync $ROW/ /run/files -- sh -c 'echo ready; echo saw $(cat /run/files/setting)'""", is_ours=True),
+    "sync": Row("""$CONSENS sync $ROW/ /run/files --allow-empty -- sh -c 'echo ready; echo saw $(cat /run/files/setting)'""", is_ours=True),
 }
