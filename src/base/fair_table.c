@@ -70,6 +70,7 @@ uint64_t fair_table_find_largest(const struct fair_table *table)
     struct fair_row *row = NULL;
     RB_FOREACH(row, fair_rows, &rows)
     {
+        // cppcheck-suppress knownConditionTrueFalse ; RB_FOREACH is a loop
         most = most == NULL || row->held > most->held ? row : most;
     }
     return most != NULL ? most->team : 0;

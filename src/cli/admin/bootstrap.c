@@ -60,16 +60,17 @@ struct bootstrap {
 static int copy_stream(int stream)
 {
     FILE *copy = output_open_temporary();
+    if (copy == NULL) {
+        return -1;
+    }
     uint8_t part[BUFSIZ];
-    ssize_t bytes = copy != NULL ? 1 : -1;
+    ssize_t bytes = 1;
     while (bytes > 0 && (bytes = read(stream, part, sizeof part)) > 0) {
         bytes = fwrite(part, (size_t)bytes, 1, copy) == 1 ? bytes : -1;
     }
     int handle = bytes == 0 && fflush(copy) == 0 ? dup(fileno(copy)) : -1;
     int error = errno;
-    if (copy != NULL) {
-        (void)fclose(copy);
-    }
+    (void)fclose(copy);
     errno = error;
     return handle;
 }

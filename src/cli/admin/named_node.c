@@ -71,7 +71,6 @@ int named_node_connect(const struct remote *remote, consens_client_t **out_clien
     consens_future_t *future = nullptr;
     struct target target;
     struct error error;
-    char address[HOST_ADDRESS_BYTES];
     *out_client = nullptr;
     int code = remote_call(remote, remote_request(OP_MEMBERS, nullptr), &client, &future);
     if (code != CLI_OK) {
@@ -84,6 +83,7 @@ int named_node_connect(const struct remote *remote, consens_client_t **out_clien
     if (code == CLI_OK) {
         const struct endpoints given = target.endpoints;
         if (aim(body, remote->node, &target, &error)) {
+            char address[HOST_ADDRESS_BYTES];
             if (client_copy_transport_address(client, address)) {
                 pin(remote->node, &given, &target.endpoints);
             }

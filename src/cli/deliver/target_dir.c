@@ -245,8 +245,11 @@ static int prune_name(void *context, const struct disk_tree_entry *entry)
         (number > current || number + update->old_max < current ||
          llabs(clock_wall_s() - entry->status.st_mtime) > TARGET_DIR_KEEP_MS / 1000);
     int root = is_due ? disk_tree_open(entry->parent, entry->name) : -1;
+    if (root < 0) {
+        return 0;
+    }
     int error = 0;
-    if (root >= 0 && (flock(root, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)) {
+    if (flock(root, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
         error = disk_tree_discard(entry->parent, entry->name);
     }
     (void)close(root);

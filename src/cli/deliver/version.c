@@ -438,5 +438,6 @@ void version_wake_watchers(struct version_home *home,
         (void)close(waker.stage);
         version_discard_stage(home);
     }
+    // cppcheck-suppress invalidFunctionArg ; closing -1 does nothing
     (void)close(root);
 }

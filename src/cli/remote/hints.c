@@ -201,7 +201,8 @@ void hints_print_apply(const struct remote *remote, uint64_t revision)
     const bool has_dash = arguments->values[0][0] == '-' ||
                           arguments->values[arguments->count - 1][0] == '-';
     (void)fprintf(stderr, "  %s apply", hints_program(stderr));
-    print_arguments(has_dash ? &(struct cli_arguments){0} : arguments);
+    const struct cli_arguments none = {0};
+    print_arguments(has_dash ? &none : arguments);
     print_option(stderr, "--from", remote->apply.source);
     print_option(stderr, "--revision", remote->values[OPTION_REVISION]);
     (void)fprintf(stderr, "%s%s%s%s --if-revision %llu",

@@ -292,17 +292,17 @@ static struct carrier *find_idle(struct tunnel *tunnel)
             return &tunnel->carriers[i];
         }
     }
-    const int cancel =
+    const int event =
         tunnel->count < CARRIERS_MAX ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
-    if (cancel < 0) {
+    if (event < 0) {
         return nullptr;
     }
     struct carrier *carrier = &tunnel->carriers[tunnel->count];
     *carrier = (struct carrier){.tunnel = tunnel,
                                 .changed = PTHREAD_COND_INITIALIZER,
-                                .connection = {.cancel = cancel}};
+                                .connection = {.cancel = event}};
     if (pthread_create(&carrier->thread, nullptr, run, carrier) != 0) {
-        (void)close(cancel);
+        (void)close(event);
         return nullptr;
     }
     tunnel->count++;

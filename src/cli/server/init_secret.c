@@ -86,8 +86,9 @@ static int check_empty(const char *path)
     const struct dirent *entry = NULL;
     do {
         errno = 0;
-        entry =
-            readdir(directory); // NOLINT(concurrency-mt-unsafe): the stream is private
+        // No other thread uses this DIR, so readdir() is safe.
+        // cppcheck-suppress readdirCalled
+        entry = readdir(directory); // NOLINT(concurrency-mt-unsafe)
     } while (entry != NULL &&
              (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
               strcmp(entry->d_name, "lost+found") == 0));

@@ -43,9 +43,9 @@ static inline struct cs_view lock_prefix_of_marker(struct cs_view key,
         return view_of(NULL, 0);
     }
     const struct cs_view rest = view_of(key.data + at, key.bytes - at);
-    bool is_marker = view_is_text(rest, "/" LOCK_MARKER) ||
-                     view_begins_with(rest, view_of_text("/" LOCK_MARKER "/"));
-    return view_of(key.data, is_marker ? at + 1 : 0);
+    bool has_marker = view_is_text(rest, "/" LOCK_MARKER) ||
+                      view_begins_with(rest, view_of_text("/" LOCK_MARKER "/"));
+    return view_of(key.data, has_marker ? at + 1 : 0);
 }
 
 static inline bool lock_is_marker(struct cs_view key, struct cs_view owner)

@@ -133,6 +133,7 @@ bool author_list_find(const struct author_list *list,
     *out_author = NULL;
     if (number > 0 && number <= count_listed(list)) {
         memcpy((void *)out_author,
+               // cppcheck-suppress pointerSize ; the list holds pointers
                list->references.data + (number - 1) * sizeof(struct author *),
                sizeof(struct author *));
     }

@@ -213,6 +213,7 @@ static void evict(struct sessions *sessions, uint64_t opener)
     {
         const uint64_t rank = fair_table_held_by(&sessions->teams, holder->team) << 32 |
                               holder->count << 1 | (holder->user == opener);
+        // cppcheck-suppress knownConditionTrueFalse ; RB_FOREACH is a loop
         if (rank > most_rank) {
             most = holder;
             most_rank = rank;

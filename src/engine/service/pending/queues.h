@@ -19,13 +19,14 @@
 RB_HEAD(blocked_groups, group);
 RB_HEAD(ready_groups, group);
 TAILQ_HEAD(queue_list, queue);
+TAILQ_HEAD(queued_writes, waiter);
 
 struct queue {
     struct subscription subscription; // to its key
     struct blocked_groups blocked[CONDITION_WHATS][RELATIONS];
     struct blocked_groups ranges; // blocked by a condition with an end
     struct ready_groups ready;    // by the place of their first write
-    TAILQ_HEAD(, waiter) writes;  // of all groups, for waiter_report.h
+    struct queued_writes writes;  // of all groups, for waiter_report.h
     uint32_t write_count;
     bool is_changed;         // blocked groups may be satisfied
     uint64_t changed_ms;     // of its key, or the arrival of its first write

@@ -85,6 +85,7 @@ bool undo_reads_serve(const struct replica *replica,
         .after = read->op.listing.after,
         .since = undo_reads_since(read),
         .until = read->past.revision > 0 ? read->past.revision : kv_revision(kv),
+        // cppcheck-suppress uninitvar ; only its address is taken
         .backup = undoing->state.bytes > 0 ? &backup : NULL,
         .as_of = undoing->has_as_of ? undoing->as_of : kv_revision(kv),
         .user = read->user,
