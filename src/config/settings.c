@@ -403,8 +403,9 @@ static bool anchor_data(const struct settings_source *source,
 }
 
 /*
- * A node without a name has the default directory itself. A named one that joins it must not live
- * in there, or it would be deleted with it. It gets DEFAULT-NAME, and keeps that from then on.
+ * A node without a name has the default directory itself. A named one must not live in there, or it
+ * would be deleted with it. It gets DEFAULT-NAME, and keeps that from then on. Variables may only
+ * have renamed that node, so the start refuses them unless they join by URL.
  */
 static void maybe_move_apart(struct settings *settings)
 {
@@ -413,7 +414,7 @@ static void maybe_move_apart(struct settings *settings)
                    settings->nodes[settings->node_index].name);
     bool is_new = strcmp(settings->data, settings->data_directory) != 0 &&
                   access(settings->data_directory, F_OK) != 0;
-    bool would_nest = settings->join_url[0] != '\0' &&
+    bool would_nest = (settings->join_url[0] != '\0' || !settings->is_from_variables) &&
                       access(SETTINGS_DATA_DEFAULT "/superblock", F_OK) == 0;
     if (is_new && (would_nest || access(apart, F_OK) == 0)) {
         memcpy(settings->data, apart, sizeof apart);

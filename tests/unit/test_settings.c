@@ -239,7 +239,7 @@ static void join_is_true_or_false_and_needs_others(void **state)
         "nodes in CLUSTER or in the file, or unset JOIN");
 }
 
-static void a_joining_node_gets_no_directory_inside_that_of_another(void **state)
+static void a_named_node_gets_no_directory_inside_that_of_another(void **state)
 {
     (void)state;
     struct settings_source source = {.node = "n3",
@@ -249,6 +249,8 @@ static void a_joining_node_gets_no_directory_inside_that_of_another(void **state
     assert_directory(&source, "./consens-data/n3");
     scratch_write("consens-data/superblock", "");
     assert_directory(&source, "./consens-data-n3/n3");
+    assert_directory(&(struct settings_source){.node = "n4", .http = "localhost:6000"},
+                     "./consens-data-n4/n4");
 
     assert_int_equal(mkdir("consens-data-n3", 0700), 0);
     assert_int_equal(mkdir("consens-data/n3", 0700), 0); // as 0.10.0 has left it
@@ -412,7 +414,7 @@ int main(void)
         cmocka_unit_test(the_etcd_port_follows_the_rules_of_all_ports),
         cmocka_unit_test(unusable_flags_are_named),
         cmocka_unit_test(join_is_true_or_false_and_needs_others),
-        cmocka_unit_test(a_joining_node_gets_no_directory_inside_that_of_another),
+        cmocka_unit_test(a_named_node_gets_no_directory_inside_that_of_another),
         cmocka_unit_test(a_new_node_needs_only_flags),
         cmocka_unit_test(errors_of_the_file_come_with_its_name),
         cmocka_unit_test(an_empty_file_is_told_from_one_without_nodes),

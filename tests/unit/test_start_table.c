@@ -369,6 +369,7 @@ static const struct remedy {
     [WHY_IN_ETCD] = {"another directory", {-FILES_IN_ETCD}},
     [WHY_RENAMED] = {"give this node that name", {DISK_NODE}},
     [WHY_ELSEWHERE] = {"{detail}", {-FILES_ELSEWHERE}},
+    [WHY_AROUND] = {"a directory of its own", {-FILES_AROUND}},
     [WHY_REJOIN_UNREADABLE] = {"Move it aside", {-DISK_NODE}},
     [WHY_REMOVED] = {"{detail}", {-DISK_NODE}},
     [WHY_HALTED] = {"remove {directory}/halted", {-DISK_HALTED}},
@@ -402,7 +403,7 @@ static bool is_explained[START_REASONS];
 
 static bool check_remedies(void)
 {
-    enum { REMEDIES_MAX = 4 };
+    enum { REMEDIES_MAX = 5 };
     int count = 0;
     for (; plan.action == DO_REFUSE || plan.action == DO_YIELD; count++) {
         const enum start_reason reason = plan.reason;
@@ -416,7 +417,7 @@ static bool check_remedies(void)
             // Only settings of `consens server` lead to its flags.
             assert_true(strstr(text.text, "--") == NULL || is[SET_URL] ||
                         is[SET_REJOIN] || is[WAS_STAGED] || is[FILES_IN_ETCD] ||
-                        is[SET_REMOVED]);
+                        is[SET_REMOVED] || is[FILES_AROUND]);
         }
         follow(&REMEDIES[reason]);
         decide(refusing_phase);

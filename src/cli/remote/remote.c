@@ -215,6 +215,7 @@ bool remote_is_too_old(const struct consens_answer *answer)
 {
     return answer->code == CONSENS_MALFORMED &&
            (strstr(answer->detail, "op is none of") != NULL ||
+            strstr(answer->detail, " has no option \"") != NULL ||
             strstr(answer->detail, "a token has no field") != NULL);
 }
 

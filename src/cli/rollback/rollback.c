@@ -174,6 +174,20 @@ static bool is_emptying(struct rollback *rollback)
     return is_empty;
 }
 
+/* A mistyped prefix looks like one that needs no change. */
+static void explain_no_change(const struct rollback *rollback)
+{
+    const unsigned long long *counts = rollback->report.counts;
+    const unsigned long long key_count = counts[UNDO_CREATE] + counts[UNDO_UPDATE] +
+                                         counts[UNDO_DELETE] + counts[UNDO_SKIP_CHANGED];
+    if (key_count == 0 && !rollback->remote.is_json &&
+        undo_pages_range(&rollback->pages).key.bytes > 0) {
+        log_message("consens %s: no key with this prefix needs a change. If you expected "
+                    "one, check the prefix and the revision",
+                    rollback->remote.command);
+    }
+}
+
 /* Shows or writes the changes, unless `code` is an error. Returns the exit code. */
 static int finish(struct rollback *rollback, int code)
 {
@@ -193,6 +207,9 @@ static int finish(struct rollback *rollback, int code)
         code = code == CLI_OK ? write_all(rollback) : code;
     } else if (code == CLI_OK) {
         code = preview(rollback);
+    }
+    if (code == CLI_OK) {
+        explain_no_change(rollback);
     }
     undo_pages_fini(pages);
     return code;

@@ -161,6 +161,8 @@ enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *o
     }
     const char *etcd = nearby_data_find_etcd(settings);
     facts[FILES_RENAMED] = find_renamed(found);
+    facts[FILES_AROUND] = strcmp(settings->data_directory, SETTINGS_DATA_DEFAULT) == 0 &&
+                          nearby_data_is_around_node(settings->data_directory);
     facts[FILES_IN_ETCD] = etcd != NULL;
     facts[FILES_ELSEWHERE] = (facts[DISK_NODE] || !facts[FILES_RENAMED]) &&
                              last_directory_has_data(settings, &found->detail);

@@ -118,6 +118,11 @@ bool nearby_data_has_node(const char *directory)
     return has_node;
 }
 
+bool nearby_data_is_around_node(const char *directory)
+{
+    return !has_node_files(directory) && nearby_data_has_node(directory);
+}
+
 /* Returns the path if `consens server` was given etcd's data, beside which it would start empty. */
 const char *nearby_data_find_etcd(const struct settings *settings)
 {

@@ -22,6 +22,9 @@ bool nearby_data_is_node(const char *directory);
 
 /* True if the directory, or one in it, has present or earlier files of a node. */
 bool nearby_data_has_node(const char *directory);
+/* True if only a directory in it has such files. */
+bool nearby_data_is_around_node(const char *directory);
+
 /* The directory of `consens server` that is also etcd's, or NULL. */
 const char *nearby_data_find_etcd(const struct settings *settings);
 

@@ -149,6 +149,18 @@ case_a_single_node_is_renamed_in_its_file() {
     has_all 0
 }
 
+case_a_node_without_a_name_starts_around_another() {
+    local own=(--http "127.0.0.1:${ports[0]}")
+    spawn_with_new_log 0 "$consens" server --node n0 "${own[@]}"
+    log_starts[0]=0
+    ack 0 first
+    end 0
+    spawn_with_new_log 0 "$consens" server
+    exits 0 'holds the directories of other nodes' 'pass its --config and --node'
+    spawn_with_new_log 0 "$consens" server --node n0 "${own[@]}"
+    has_all 0
+}
+
 begin_by_variables() { # NAME
     CONSENS_NODE=$1 CONSENS_NODES="$1=127.0.0.1:${ports[0]}" CONSENS_DATA=d CONSENS_LOG_SEGMENT=40M \
         spawn_with_new_log 0 "$consens" server

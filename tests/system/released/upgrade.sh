@@ -110,6 +110,8 @@ refusals() { # NODE: of requests that need level 7
     { "$consens" token add timed --read app/ --ttl 1h "${asked[@]}"; "$consens" erase app/x "${asked[@]}"; } | jq -r .code | xargs
 }
 is 'nodes of both releases refuse what needs level 7 alike' 'old_release old_release,old_release old_release' "$(refusals 0),$(refusals 2)"
+is "an unknown option is too new for $release" old_release \
+    "$("$consens" clear none --partial --endpoints "$(url 2)" --token-file root --json --timeout 1s | jq -r .code)"
 add_token "$consens" mixed --write app/
 succeeds "a token from this release works on $release" curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
 succeeds 'a replica of this release joins' start_replica

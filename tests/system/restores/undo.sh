@@ -65,6 +65,7 @@ is 'a damaged backup gives no key' 65 "$(consens export --from cut.snapshot 2>ou
 is 'a backup has no past' 2 "$(consens export --from keys.snapshot --revision 1 2>out; echo $?)"
 wanted=$(contents)
 revision=$(consens clear app/ --json | jq .revision)
+like 'undo questions a mistyped prefix' 'check the prefix' "$(consens undo "$revision" ap/ 2>&1 >out)"
 like 'undo brings back a leased key' "^$keys created" "$(follow '^consens undo .*--yes' 2>out)"
 is '... with its lease' "$wanted" "$(contents)"
 consens put app/later 1 >out

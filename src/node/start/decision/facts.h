@@ -53,6 +53,7 @@ enum start_fact {
     FILES_IN_NATIVE, // `consens etcd` was given the data of `consens server`
     FILES_IN_MEMBER, // ... or the folder `member` of a data-dir
     FILES_RENAMED,   // a single node's data is there under another name
+    FILES_AROUND,    // the default directory holds only the directories of named nodes
     FILES_ELSEWHERE, // it has no writes, but the last directory at its address has
     FILES_SNAP,      // etcd's `snap` is in place
     FILES_ETCD,      // that, or its `wal`

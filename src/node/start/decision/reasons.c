@@ -100,6 +100,10 @@ static const struct {
     "CONSENS_NODES. Otherwise move the data elsewhere"},
 [WHY_ELSEWHERE] = {ENGINE_EXIT_DAMAGED,
     "{node} would serve an empty store from {directory}, but {detail}"},
+[WHY_AROUND] = {ENGINE_EXIT_DAMAGED,
+    "{directory} holds the directories of other nodes, which would be deleted with that "
+    "of {node}. To start one of them, pass its --config and --node. Otherwise give this "
+    "node a directory of its own with --data"},
 [WHY_REJOIN_UNREADABLE] = {ENGINE_EXIT_DAMAGED,
     "server/rejoin cannot tell to which cluster the data directory {directory} "
     "belonged: its superblock is damaged, or of a later release. Move it aside, and "

@@ -57,6 +57,7 @@ enum start_reason {
     WHY_IN_ETCD,
     WHY_RENAMED,
     WHY_ELSEWHERE,
+    WHY_AROUND,
     WHY_REJOIN_UNREADABLE,
     WHY_REMOVED,
     WHY_HALTED,

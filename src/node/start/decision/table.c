@@ -74,6 +74,8 @@ static const struct row TABLE[] = {
     {IF(-DISK_NODE, -SET_URL, FILES_IN_ETCD), REFUSE(IN_ETCD)},
     {IF(-DISK_NODE, -SET_URL, FILES_RENAMED), REFUSE(RENAMED)},
     {IF(-SET_JOIN, -SET_URL, -SET_WAITS, FILES_ELSEWHERE), REFUSE(ELSEWHERE)},
+    // Operators delete the directory of a removed node, so it must not contain another.
+    {IF(FILES_AROUND), REFUSE(AROUND)},
     // A removed member returns only empty, and only to the cluster that its old files name.
     {IF(-SET_REJOIN)},
     {IF(-DISK_REMOVED, -WAS_DROPPED)},
