@@ -25,11 +25,11 @@ scripts() {
 
 # The analyzer looks at LINT_STATES states of a function; its own default, 225000, takes five times as long and gets to
 # no more blocks of the code. LINT_STATES=0 turns the analyzer off, and leaves the other checks.
-tidy_one() {
+tidy_some() { # FILE...: all of the simulator, or none
     local out probes=() checks=()
     [ "${LINT_STATES:-}" != 0 ] || checks=('--checks=-clang-analyzer-*')
     [[ $1 == tests/sim/* ]] && probes=(-DPROBES)
-    out=$("$tidy" --quiet "${checks[@]}" --header-filter="$headers" "$1" -- -std=c23 "${probes[@]}" \
+    out=$("$tidy" --quiet "${checks[@]}" --header-filter="$headers" "$@" -- -std=c23 "${probes[@]}" \
         -Xclang -analyzer-config -Xclang max-nodes="${LINT_STATES:-30000}" \
         -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I. -isystem build/generated 2>&1) && return
     printf '%s\n' "$out"
@@ -42,9 +42,14 @@ c)
     tidy=${CLANG_TIDY:-$(command -v clang-tidy-22 || echo clang-tidy)}
     headers="(^|/)($(sources -name '*.h' | paste -sd '|'))\$"
     export tidy headers
-    export -f tidy_one
-    # shellcheck disable=SC2016 # for the inner shell
-    printf '%s\n' "${files[@]}" | xargs -P "$jobs" -n 1 bash -c 'tidy_one "$1"' -
+    export -f tidy_some
+    code=0
+    # Without the analyzer, starting the program takes as long as checking a file.
+    for choice in -e -ve; do
+        # shellcheck disable=SC2016 # for the inner shell
+        printf '%s\n' "${files[@]}" | grep "$choice" '^tests/sim/' | xargs -r -P "$jobs" -n 16 bash -c 'tidy_some "$@"' - || code=1
+    done
+    exit $code
     ;;
 shell)
     [ ${#files[@]} -gt 0 ] || mapfile -t files < <(scripts sh 'bash|sh')
