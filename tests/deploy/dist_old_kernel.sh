@@ -17,6 +17,8 @@ is 'it takes enough writes for huge pages in the history' 1000 \
         curl -sS -m 60 -K - | grep -oE 'created|updated' | wc -l)"
 "${traced[@]}" "$consens" sync app/ "$work/files" --once --endpoints "$(url 0)" -- true
 passes 'a command reads the value' cmp "$work/value" "$work/files/key"
+passes 'a backup is saved' "${traced[@]}" "$consens" snapshot save "$work/backup" --endpoints "$(url 0)"
+passes '... and restored' "${traced[@]}" "$consens" snapshot restore "$work/backup" --data "$work/restored"
 kill "${pids[0]}"
 passes 'the node stops' wait "${pids[0]}"
 is 'the manual lists the calls that failed' \

@@ -58,6 +58,7 @@ curl -sS -m 20 -o "$work/curl.snapshot" -D "$work/head" "$(url 1)/-/snapshot"
 is "curl gets a backup from a node that serves" 0 $?
 like "which has a name" '^Content-Disposition: attachment; filename="consens-[0-9]+.snapshot"' "$(cat "$work/head")"
 like "and is whole" '^damaged places that cannot: 0$' "$("$consens" snapshot verify "$work/curl.snapshot" 2>&1)"
+like "a directory is no backup" "is a directory. Give the file" "$("$consens" snapshot verify "$work" 2>&1)"
 like "the command of the page makes one, too" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*/keys')"
 like "and that for each day" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*--keep')"
 is "which is named by its time" 1 "$(find "$work" -name 'consens-*Z.snapshot' | wc -l)"

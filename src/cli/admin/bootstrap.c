@@ -133,8 +133,8 @@ static int open_backup(const char *path, struct bootstrap *job, struct error *ou
     }
     if (S_ISDIR(status.st_mode) || status.st_size == 0) {
         if (backup_check_wrapping(path, out_error)) {
-            (void)error_set(out_error, "the backup is %s. Give the file of one backup",
-                            S_ISDIR(status.st_mode) ? "a directory" : "empty");
+            (void)error_set(out_error,
+                            "the backup is empty. Give the file of one backup");
         }
         return CLI_USAGE;
     }

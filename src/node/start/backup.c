@@ -58,8 +58,9 @@ bool backup_check_wrapping(const char *path, struct error *out_error)
     if (descriptor < 0) {
         return true; // the reader reports that
     }
-    bool is_directory = faccessat(descriptor, "member/snap/db", F_OK, 0) == 0;
-    bool has_head = pread(descriptor, head, sizeof head, 0) > 0;
+    bool is_of_etcd = faccessat(descriptor, "member/snap/db", F_OK, 0) == 0;
+    bool has_head = pread(descriptor, head, sizeof head, 0) >= 0;
+    bool is_directory = !has_head && errno == EISDIR;
     (void)close(descriptor);
     for (size_t i = 0; has_head && i < sizeof WRAPPINGS / sizeof WRAPPINGS[0]; i++) {
         const char *magic = WRAPPINGS[i].magic;
@@ -69,10 +70,10 @@ bool backup_check_wrapping(const char *path, struct error *out_error)
         }
     }
     return !is_directory ||
-           error_set(out_error,
-                     "%s is a data directory of etcd, not a snapshot. Start etcd, and "
-                     "save one with etcdctl snapshot save",
-                     path);
+           error_set(out_error, "%s is %s", path,
+                     is_of_etcd ? "a data directory of etcd, not a snapshot. Start etcd, "
+                                  "and save one with etcdctl snapshot save"
+                                : "a directory. Give the file of one backup");
 }
 
 /* ---- etcd's format ---- */

@@ -32,7 +32,7 @@ struct backup {
 };
 
 bool backup_is_etcd(const char *path);
-/* False, with a message: the file is compressed, an archive, or a data directory of etcd. */
+/* False, with a message: the file is compressed, an archive, or a directory. */
 bool backup_check_wrapping(const char *path, struct error *out_error);
 
 /*
