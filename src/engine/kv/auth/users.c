@@ -93,7 +93,7 @@ const struct user *users_find_after(const struct users *users, struct cs_view na
 static struct stored *
 next_child(const struct users *users, const struct user *parent, const struct user *child)
 {
-    uint8_t bytes[LIMIT_USER_NAME_BYTES + 1];
+    uint8_t bytes[LIMIT_USER_NAME_BYTES + 1] = {};
     struct cs_view prefix = view_of(bytes, 0);
     if (parent != NULL) {
         *store_view(bytes, parent->name) = '/';
