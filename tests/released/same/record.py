@@ -35,6 +35,7 @@ VOLATILE = re.compile(
     r"|(process|cluster)_tag|blob|(etcd_stream_)?watches|etcd_links"
     r"|bytes|bytes_max|log_bytes\w*|snapshot_(slot|bytes)|saving|direct_io"
     r"|(writes|batches)_applied|reads_answered|requests_(refused|waiting)|frames_dropped", re.IGNORECASE)
+BELATED = ["last_used"]  # appears some seconds after the request that causes it
 RANDOM_TEXT = re.compile(r"cs1_[0-9a-f_]+|\b(?!0{8})[0-9a-f]{16,}\b")
 
 
@@ -197,7 +198,7 @@ def run(session, lines):
             counts[line] += 1
             name = line if counts[line] == 1 else f"{line} ({counts[line]})"
             results[name] = {part: value if part in ("exit", "status") else masked(value, line[0] == "~")
-                             for part, value in without(result, session.ignored).items()}
+                             for part, value in without(result, session.ignored + BELATED).items()}
     return results
 
 
