@@ -52,9 +52,13 @@ bool fleet_bears(struct fleet *fleet, const struct machine *without)
     return bears;
 }
 
+/* An address on trial is not stored yet, so a restart would forget it (Z9). */
 static bool knows(const struct machine *caller, const struct machine *called)
 {
     return caller->routes[called->seat] == called->address && caller->book.bytes == 0 &&
+           wiring_number_of(
+               replica_address_book(caller->replica)->dialed[called->seat]) ==
+               called->address &&
            replica_member_info(caller->replica, called->seat)->boot != 0;
 }
 

@@ -190,6 +190,8 @@ void wiring_advertise(struct machine *machine, uint32_t address);
 uint32_t wiring_open_book(struct machine *machine,
                           const struct paxos_config *config,
                           struct address_book *out_book);
+/* The number of the machine at an address; 0 for "". */
+uint32_t wiring_number_of(const char *address);
 /* A replica's callbacks. */
 void wiring_route(void *context, uint32_t seat, const char *name, const char *address);
 void wiring_send(void *context, uint32_t seat, struct cs_buffer *frame);

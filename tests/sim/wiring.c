@@ -166,14 +166,19 @@ uint32_t wiring_open_book(struct machine *machine,
 
 /* ---- frames ---- */
 
+uint32_t wiring_number_of(const char *address)
+{
+    const char *host = strchr(address, 'a');
+    return host == NULL ? 0 : (uint32_t)strtoul(host + 1, NULL, 10);
+}
+
 void wiring_route(void *context, uint32_t seat, const char *name, const char *address)
 {
     struct machine *machine = context;
     TRACE(machine->machines->world, NULL, "%s routes seat %u to %s at %s",
           machine_label(machine), seat, name != NULL ? name : "-",
           address != NULL ? address : "-");
-    machine->routes[seat] =
-        address == NULL ? 0 : (uint32_t)strtoul(strchr(address, 'a') + 1, NULL, 10);
+    machine->routes[seat] = address == NULL ? 0 : wiring_number_of(address);
 }
 
 void wiring_close(struct machine *machine)
