@@ -71,6 +71,14 @@ static void a_later_attempt_begins_above_all_revisions_of_an_earlier_one(void **
     }
 }
 
+static void restores_of_one_file_at_one_time_are_different_clusters(void **state)
+{
+    (void)state;
+    const struct start first = begin((struct attempt){17, NOW_US, .chance = 1});
+    const struct start second = begin((struct attempt){17, NOW_US, .chance = 2});
+    assert_true(distance(first.session, second.session) > BILLION);
+}
+
 // The clock is at 6.4 * 10^12. The larger ones were restored by 0.10.0, or with a chosen jump.
 static const uint64_t STATES[] = {0,
                                   17,
@@ -131,6 +139,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_later_attempt_begins_above_all_revisions_of_an_earlier_one),
+        cmocka_unit_test(restores_of_one_file_at_one_time_are_different_clusters),
         cmocka_unit_test(the_next_revision_rises_with_the_clock_from_any_state),
         cmocka_unit_test(the_next_revision_has_14_digits_unless_the_state_has_more),
         cmocka_unit_test(a_cluster_begins_at_the_next_revision),

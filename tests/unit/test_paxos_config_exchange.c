@@ -84,6 +84,19 @@ static void a_stranger_is_told_the_durable_config(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* It may have moved, and only the Config makes it state its address (Z9). */
+static void a_member_that_calls_but_does_not_respond_is_told_the_config(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    changed_make(&rig, "vvv");
+    paxos_rig_wait(&rig, 2 * rig.settings.stall_ms);
+    (void)hear(&rig, paxos_rig_hello(&rig, 1));
+    const struct paxos_message *reply = paxos_rig_sent_now(&rig, PAXOS_CONFIG, 1);
+    assert_true(reply != NULL && reply->config_message.is_reply == 1);
+    paxos_rig_fini(&rig);
+}
+
 /* Returns the obstacle that a joining node finds in this reply. */
 static uint32_t find_obstacle(struct paxos_rig *rig, struct paxos_message message)
 {
@@ -328,6 +341,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_leaves_only_for_a_later_settled_config),
         cmocka_unit_test(a_stranger_is_told_the_durable_config),
+        cmocka_unit_test(a_member_that_calls_but_does_not_respond_is_told_the_config),
         cmocka_unit_test(a_joining_node_learns_why_it_is_not_admitted),
         cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
         cmocka_unit_test(an_empty_directory_remembers_a_member_that_its_settings_lack),

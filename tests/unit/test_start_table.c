@@ -352,6 +352,26 @@ static void a_frozen_process_has_not_listened(void **state)
                      DO_RECOVER);
 }
 
+static bool check_alarm(void)
+{
+    const bool is_doubted = is[FILES_ALARM] && !is[SELF_ALONE];
+    assert_true(!is_doubted || plan.action == DO_REFUSE);
+    return is_doubted;
+}
+
+static bool check_fetch(void)
+{
+    assert_false(plan.action == DO_FETCH && is[RANKS_PARTIAL]);
+    return plan.action == DO_FETCH;
+}
+
+static void a_takeover_spreads_no_doubtful_or_incomplete_state(void **state)
+{
+    (void)state;
+    EACH(START_READ, check_alarm, FILES_ALARM, FILES_CORRUPT, SELF_ALONE, SET_FORCE);
+    EACH(START_RUNNING, check_fetch, FILES_PENDING, RANKS_ALL, RANKS_OWN, RANKS_PARTIAL);
+}
+
 /* ---- refusals ---- */
 
 // The words of a remedy, and the facts that it changes. DISK_NODE stands for the whole directory.
@@ -449,6 +469,7 @@ int main(void)
         cmocka_unit_test(a_member_stops_at_its_successor_and_warns_of_other_clusters),
         cmocka_unit_test(a_replaced_member_runs_only_to_join_its_successor),
         cmocka_unit_test(a_frozen_process_has_not_listened),
+        cmocka_unit_test(a_takeover_spreads_no_doubtful_or_incomplete_state),
         cmocka_unit_test(each_refusal_names_a_remedy_that_ends_it),
         cmocka_unit_test(a_running_node_founds_only_what_an_order_names),
         cmocka_unit_test(a_node_says_that_it_waits_and_a_removed_setting_stops_no_member),
