@@ -3,7 +3,7 @@
 set -eu
 declare -A packages=([kube-apiserver]=kubernetes-server=1.34 [kubeadm]=kubernetes-server=1.34
     [kubectl]=kubernetes-client=1.34 [kubelet]=kubernetes-node=1.34
-    [helm]=kubernetes-helm=4.2 [docker-compose]=docker-compose [traefik]=traefik=3)
+    [helm]=kubernetes-helm=4.2 [docker-compose]=docker-compose [traefik]=traefik=3 [gcovr]=gcovr=8)
 prefix=$PWD/build/kubernetes
 for program; do
     PATH=$PATH:$prefix/bin command -v "$program" >/dev/null && continue
