@@ -90,7 +90,7 @@ static void a_member_that_calls_but_does_not_respond_is_told_the_config(void **s
     (void)state;
     struct paxos_rig rig;
     changed_make(&rig, "vvv");
-    paxos_rig_wait(&rig, 2 * rig.settings.stall_ms);
+    paxos_rig_wait(&rig, (uint64_t)2 * rig.settings.stall_ms);
     (void)hear(&rig, paxos_rig_hello(&rig, 1));
     const struct paxos_message *reply = paxos_rig_sent_now(&rig, PAXOS_CONFIG, 1);
     assert_true(reply != NULL && reply->config_message.is_reply == 1);
