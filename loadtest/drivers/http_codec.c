@@ -230,15 +230,16 @@ static void pack_request(struct cs_buffer *out,
 static uint32_t result_of(const struct http_response *response, enum operation_kind kind)
 {
     bool is_put = kind == OPERATION_PUT || kind == OPERATION_CAS;
+    const uint32_t garbled = DRIVER_GARBLED;
     switch (response->status) {
     case 200:
         return is_put ? CS_UPDATED : kind == OPERATION_DELETE ? CS_DELETED : CS_OK;
     case 201:
-        return is_put ? CS_CREATED : DRIVER_GARBLED;
+        return is_put ? CS_CREATED : garbled;
     case 404:
-        return is_put ? DRIVER_GARBLED : CS_NOT_FOUND;
+        return is_put ? garbled : CS_NOT_FOUND;
     case 412:
-        return kind == OPERATION_CAS ? CS_PRECONDITION : DRIVER_GARBLED;
+        return kind == OPERATION_CAS ? CS_PRECONDITION : garbled;
     default:
         return http_result_of(response->status);
     }

@@ -8,7 +8,7 @@ abort() { is "$1" succeeds fails && exit 1; }
 mkdir -p build/guest
 exec 9>build/guest/lock
 flock -n 9 || abort 'only one test uses the guest'
-trap '[ "$failed" = 0 ] || STEP_TIMEOUT=60 guest run "journalctl -n 30"; [ -n "${KEEP:-}" ] || guest cut; finish; exit $?' EXIT
+trap '[ "$failed" = 0 ] || STEP_TIMEOUT=60 guest run "journalctl -n 30; journalctl -b -n 20 -p warning -u consens"; [ -n "${KEEP:-}" ] || guest cut; finish; exit $?' EXIT
 
 boot() { # FILE...: for /root, where they survive a power cut
     { guest new && guest start && guest put "$@" && guest run sync; } || abort 'the guest boots'
