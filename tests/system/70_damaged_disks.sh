@@ -1,6 +1,6 @@
 # Damaged disks: bytes of the files of real nodes are changed between restarts. What is lost on one disk
 # comes back from the others while the cluster serves; what cannot, ends with 65 and a sentence.
-# needs: time; quicker: 76_snapshots.sh, test_wal_damage.c, test_paxos_faulty.c and the simulator
+# needs: more time; quicker: 76_snapshots.sh, test_wal_damage.c, test_paxos_faulty.c and the simulator
 . "$(dirname "$0")/lib.sh"
 
 data() { echo "$work/consens-data-${ports[$1]}"; }

@@ -65,7 +65,7 @@ tier_check_full() {
     limit_s=$((3 * limit_s)) step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
-    step ui counts "${make[@]}" ui
+    step ui counts "${make[@]}" UI_BROWSER=chromium EXCEPT=gestures ui
     wait
     step flood counts "${make[@]}" flood
     step mutants counts "${make[@]}" WHICH=sample mutants
@@ -163,6 +163,7 @@ tier_check_release() {
         step "examples-$piece" counts env FORM=long LANGUAGES=$piece bash tests/system/examples/run.sh
         step "examples-broken-$piece" counts env FORM=broken LANGUAGES=$piece bash tests/system/examples/run.sh
     done
+    step ui counts "${make[@]}" ui
     step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     step shares counts env SHARES= "${make[@]}" ONLY=neighbors/shares system-full

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The files of the Dockerfile's target `etcd`, in a chroot: the health checks, backups and restores that people run inside
 # etcd's container. IMAGE names a directory with those files; by default they are assembled from this machine's and Debian 13's.
-# needs: root
+# needs: more time, and root
 if [ -z "${IS_ISOLATED:-}" ]; then
     [ -n "${IMAGE:-}" ] || TOOLS=$("$(dirname "$0")/../../deploy/containers/etcd_tools.sh") || exit 1
     TOOLS=${TOOLS:-} IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 200 bash "$0"

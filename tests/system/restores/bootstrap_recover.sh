@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `consens bootstrap --from-node` recovers only on evidence, and is safe to repeat (Z13, Z16).
-# needs: time; quicker: test_start_table.c and `sim --starts`
+# needs: more time; quicker: test_start_table.c and `sim --starts`
 # shellcheck source=tests/system/restores/lib_orders.sh
 . "$(dirname "$0")/lib_orders.sh"
 is_stored() { as_root "$(url "$1")/-/status" | grep -qE '"length":([1-9][0-9]*),"durable":\1,'; }

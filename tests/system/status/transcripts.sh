@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# needs: time
+# needs: more time
 # The commonest events as an operator reads them: the status on a terminal of 80 columns, and the log's
 # warnings. transcripts/ has the texts, which RECORD=1 rewrites. tests/ui/test_events.mjs reads the web page.
 # shellcheck source=tests/system/advice/lib.sh
