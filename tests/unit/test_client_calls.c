@@ -245,6 +245,12 @@ static void a_certain_no_is_not_given_up_for_a_try_too_late(void **state)
 {
     struct client_world *world = *state;
     enum { WITHIN_MS = 1000, LEFT_MS = 40 };
+    // Both nodes must be connected, or no further try could leave in time anyway.
+    consens_future_t *first = client_world_put(world, CONSENS_AT_MOST_ONCE);
+    fake_node_serve(&world->nodes[0], CS_NO_LEADER);
+    fake_node_serve(&world->nodes[1], CS_NO_LEADER);
+    fake_node_serve(&world->nodes[0], CS_CREATED);
+    client_world_assert_end(first, CONSENS_CREATED, CONSENS_APPLIED_YES);
     bool is_shown = false;
     for (int round = 0; round < ROUNDS_MAX && !is_shown; round++) {
         int asked = round % CLIENT_WORLD_NODES; // a node that let its call die is avoided
