@@ -404,19 +404,23 @@ static bool anchor_data(const struct settings_source *source,
 
 /*
  * A node without a name has the default directory itself. A named one must not live in there, or it
- * would be deleted with it. It gets DEFAULT-NAME, and keeps that from then on. Variables may only
- * have renamed that node, so the start refuses them unless they join by URL.
+ * would be deleted with it. It gets DEFAULT-NAME, and keeps that from then on.
  */
 static void maybe_move_apart(struct settings *settings)
 {
+    const struct settings_node *own = &settings->nodes[settings->node_index];
     char apart[sizeof SETTINGS_DATA_DEFAULT "-" + SETTINGS_NAME_BYTES];
-    (void)snprintf(apart, sizeof apart, SETTINGS_DATA_DEFAULT "-%s",
-                   settings->nodes[settings->node_index].name);
+    (void)snprintf(apart, sizeof apart, SETTINGS_DATA_DEFAULT "-%s", own->name);
     bool is_new = strcmp(settings->data, settings->data_directory) != 0 &&
                   access(settings->data_directory, F_OK) != 0;
-    bool would_nest = (settings->join_url[0] != '\0' || !settings->is_from_variables) &&
-                      access(SETTINGS_DATA_DEFAULT "/superblock", F_OK) == 0;
-    if (is_new && (would_nest || access(apart, F_OK) == 0)) {
+    bool has_url = settings->join_url[0] != '\0';
+    // A node that knows only a URL may start before the node without a name that it joins.
+    bool may_nest = has_url && settings->node_count == 1 && own->line == 0;
+    // Variables may only have renamed that node. The start refuses that (FILES_RENAMED).
+    bool is_renamed = settings->is_from_variables && !settings->is_unlisted && !has_url;
+    bool would_nest =
+        !is_renamed && access(SETTINGS_DATA_DEFAULT "/superblock", F_OK) == 0;
+    if (is_new && (may_nest || would_nest || access(apart, F_OK) == 0)) {
         memcpy(settings->data, apart, sizeof apart);
         name_directory(settings);
     }

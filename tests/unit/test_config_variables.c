@@ -318,6 +318,18 @@ static void an_unlisted_node_needs_join_and_never_has_the_first_seat(void **stat
     assert_int_equal(settings.node_count, 3); // a job is no node
 }
 
+static void an_unlisted_node_gets_no_directory_inside_that_of_another(void **state)
+{
+    (void)state;
+    host_name = "a.lan";
+    assert_int_equal(mkdir("consens-data", 0700), 0);
+    scratch_write("consens-data/superblock", "");
+    assert_int_equal(LOAD(THREE, "JOIN=1"), 0);
+    assert_string_equal(settings.data_directory, "./consens-data-a/a");
+    assert_int_equal(unlink("consens-data/superblock"), 0);
+    assert_int_equal(rmdir("consens-data"), 0);
+}
+
 static void a_list_of_one_takes_the_variables_of_a_longer_one(void **state)
 {
     (void)state;
@@ -424,6 +436,7 @@ int main(void)
         cmocka_unit_test(entries_may_have_names_and_ports),
         cmocka_unit_test(invalid_lists_are_explained),
         cmocka_unit_test(an_unlisted_node_needs_join_and_never_has_the_first_seat),
+        cmocka_unit_test(an_unlisted_node_gets_no_directory_inside_that_of_another),
         cmocka_unit_test(a_list_of_one_takes_the_variables_of_a_longer_one),
         cmocka_unit_test(a_single_node_does_not_depend_on_the_host_name),
         cmocka_unit_test(a_command_skips_no_variable_that_may_name_its_cluster),

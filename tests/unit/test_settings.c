@@ -245,12 +245,13 @@ static void a_named_node_gets_no_directory_inside_that_of_another(void **state)
     struct settings_source source = {.node = "n3",
                                      .http = "localhost:5000",
                                      .join = "http://localhost:3000"};
+    const struct settings_source alone = {.node = "n4", .http = "localhost:6000"};
+    assert_directory(&source, "./consens-data-n3/n3"); // the other may start later
     assert_int_equal(mkdir("consens-data", 0700), 0);
-    assert_directory(&source, "./consens-data/n3");
+    assert_directory(&alone, "./consens-data/n4");
     scratch_write("consens-data/superblock", "");
     assert_directory(&source, "./consens-data-n3/n3");
-    assert_directory(&(struct settings_source){.node = "n4", .http = "localhost:6000"},
-                     "./consens-data-n4/n4");
+    assert_directory(&alone, "./consens-data-n4/n4");
 
     assert_int_equal(mkdir("consens-data-n3", 0700), 0);
     assert_int_equal(mkdir("consens-data/n3", 0700), 0); // as 0.10.0 has left it
@@ -271,7 +272,7 @@ static void a_new_node_needs_only_flags(void **state)
                                          .http = "localhost:6000",
                                          .join = "HTTP://localhost:3000/",
                                          .is_replica = true};
-    assert_directory(&good, "./consens-data/n4");
+    assert_directory(&good, "./consens-data-n4/n4");
     assert_string_equal(settings.join_url, "http://localhost:3000");
     assert_string_equal(settings.own_written.peer_advertise, "tcp://127.0.0.1:16000");
     assert_true(settings.is_join && settings.is_replica);

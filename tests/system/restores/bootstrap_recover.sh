@@ -68,5 +68,5 @@ until_true 30 is_stored 3 && until_true 30 is_stored 4 && at 3 get last >out && 
 wipe 0 1 2
 up 0 1 2
 like 'the command finds a survivor that joined by a URL' '^0 .*Recovered the cluster from n4' "$(order --from-node n4)"
-is '... and the other survivor joins it, keeping its files' '1 consens-data/n5/before-recovery-1' \
-    "$(at 4 get last) $(echo consens-data/n5/before-recovery-*)"
+is '... and the other survivor joins it, keeping its files' '1 consens-data-n5/n5/before-recovery-1' \
+    "$(at 4 get last) $(echo consens-data-n5/n5/before-recovery-*)"
