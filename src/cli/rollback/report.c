@@ -115,9 +115,13 @@ void rollback_report_page(struct rollback_report *report, const struct undo_page
             print_key(report, &change);
         }
     }
+    console_show_progress(rollback_report_writes(report), UINT64_MAX);
+}
+
+uint64_t rollback_report_writes(const struct rollback_report *report)
+{
     const unsigned long long *counts = report->counts;
-    console_show_progress(counts[UNDO_CREATE] + counts[UNDO_UPDATE] + counts[UNDO_DELETE],
-                          UINT64_MAX);
+    return counts[UNDO_CREATE] + counts[UNDO_UPDATE] + counts[UNDO_DELETE];
 }
 
 void rollback_report_totals(const struct rollback_report *report,

@@ -29,6 +29,8 @@ struct rollback_report {
 
 /* Counts the keys, and prints them. */
 void rollback_report_page(struct rollback_report *report, const struct undo_page *page);
+/* The keys so far that are created, updated or deleted. */
+uint64_t rollback_report_writes(const struct rollback_report *report);
 /* `revision` is that of the last transaction, or 0. */
 void rollback_report_totals(const struct rollback_report *report,
                             uint64_t revision,

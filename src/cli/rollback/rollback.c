@@ -106,11 +106,9 @@ static void print_command(const struct rollback *rollback, const char *purpose)
 
 static int preview(struct rollback *rollback)
 {
-    const unsigned long long *counts = rollback->report.counts;
     rollback_report_totals(&rollback->report, 0, rollback->pages.undoing.as_of);
     const int code = console_flush(CLI_OK);
-    if (code == CLI_OK &&
-        counts[UNDO_CREATE] + counts[UNDO_UPDATE] + counts[UNDO_DELETE] > 0) {
+    if (code == CLI_OK && rollback_report_writes(&rollback->report) > 0) {
         (void)check_extent(rollback);
         print_command(rollback, "to write this:");
     }
@@ -177,9 +175,9 @@ static bool is_emptying(struct rollback *rollback)
 /* A mistyped prefix looks like one that needs no change. */
 static void explain_no_change(const struct rollback *rollback)
 {
-    const unsigned long long *counts = rollback->report.counts;
-    const unsigned long long key_count = counts[UNDO_CREATE] + counts[UNDO_UPDATE] +
-                                         counts[UNDO_DELETE] + counts[UNDO_SKIP_CHANGED];
+    const struct rollback_report *report = &rollback->report;
+    const uint64_t key_count =
+        rollback_report_writes(report) + report->counts[UNDO_SKIP_CHANGED];
     if (key_count == 0 && !rollback->remote.is_json &&
         undo_pages_range(&rollback->pages).key.bytes > 0) {
         log_message("consens %s: no key with this prefix needs a change. If you expected "
