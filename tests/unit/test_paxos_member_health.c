@@ -131,6 +131,29 @@ static void only_the_unfit_voter_may_leave(void **state)
     }
 }
 
+static bool drops_heartbeats_of_n3(void *context, const struct nodes_frame *frame)
+{
+    static struct wire_frame unpacked;
+    (void)context;
+    return frame->from != 2 || frame->kind != WIRE_CORE ||
+           wire_unpack(view_of_buffer(&frame->bytes), &unpacked) != WIRE_OK ||
+           unpacked.core.type != PAXOS_HEARTBEAT_REPLY;
+}
+
+/* n3 acknowledges the probe's slot, but the report of its full disk comes later. */
+static void a_change_waits_for_a_new_heartbeat(void **state)
+{
+    (void)state;
+    start(3);
+    nodes->filter = drops_heartbeats_of_n3;
+    fill_disk();
+    uint64_t removal = order(0, OP_MEMBER_REMOVE, "n2");
+    nodes_run(nodes, 50);
+    nodes->filter = NULL;
+    expect(removal, TIMEOUT_MS, CS_CHANGE_REFUSED, "n3 has a full disk");
+    nodes_free(&nodes);
+}
+
 static void an_unfit_member_gets_no_vote(void **state)
 {
     (void)state;
@@ -223,6 +246,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_unfit_voter_may_leave),
+        cmocka_unit_test(a_change_waits_for_a_new_heartbeat),
         cmocka_unit_test(an_unfit_member_gets_no_vote),
         cmocka_unit_test(voters_leave_while_a_fit_quorum_remains),
         cmocka_unit_test(a_learner_waits_beside_a_voter_whose_disk_hangs),
