@@ -486,7 +486,9 @@ static void followers_learn_of_a_change_within_milliseconds(void **state)
     (void)state;
     uint32_t leader = nodes_run_until_led(nodes);
     nodes_run(nodes, 500); // until all follow it
-    for (uint64_t revision = 1; revision <= 5; revision++) {
+    for (uint64_t revision = 2; revision <= 10; revision += 2) {
+        // Only the second of two changes waits for the leader's timer (A6).
+        (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 1000);
         (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 1000);
         nodes_run(nodes, 2);
         for (uint32_t seat = 0; seat < 3; seat++) {
