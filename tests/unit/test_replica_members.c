@@ -468,6 +468,7 @@ static void small_replica_between_voters_stops_no_write(void **state)
     await_members(4, 0x1f, 0x17);
     nodes_run(nodes, 1500); // until every node has told its limit
     assert_int_equal(put(leader, "a", "1"), CS_CREATED);
+    assert_true(replica_state_limit(at(leader)).bytes_max > 1);
 }
 
 static void replace(uint32_t seat, uint64_t boot)
