@@ -200,8 +200,7 @@ static void a_space_before_the_colon_is_refused(void **state)
 {
     (void)state;
     split("A: b\r\nContent-Length : 5\r\n" HOST, "1.1");
-    char *space = strchr(info.http_headers[1].name, ' ');
-    *space = '\0';
+    buffer[strchr(info.http_headers[1].name, ' ') - buffer] = '\0';
     memset(&refusal, 0, sizeof(refusal));
     assert_false(check_head());
     assert_true(refusal.must_close);
