@@ -265,18 +265,26 @@ static int serve_once(void *context, struct starting *starting, const char *vers
     return code;
 }
 
-// The node restarts in place, for example as a learner on a stale directory (M1).
-static int serve_runs(void *context, const struct settings *settings, const char *version)
+/*
+ * libzmq closes sockets later, on its own threads, and only the end of their context waits for
+ * that. So each run has its own context, or the next one could find its ports in use.
+ */
+static int serve_in_context(struct starting *starting,
+                            const struct settings *settings,
+                            const char *version)
 {
-    struct starting starting = {0};
-    int code = ENGINE_EXIT_AGAIN;
-    while (code == ENGINE_EXIT_AGAIN) {
-        struct error error = {0};
-        code = (int)starting_look(&starting, settings, &error);
-        code = code == ENGINE_EXIT_OK ? serve_once(context, &starting, version)
-                                      : fail(&error, code);
+    struct error error = {0};
+    void *context =
+        resources_open_context(resources_count_needs(settings).io_threads, &error);
+    if (context == NULL) {
+        return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
-    files_close_directory(&starting.old_files);
+    int code = self_test_libzmq(context, &error)
+                   ? (int)starting_look(starting, settings, &error)
+                   : ENGINE_EXIT_OS_ERROR;
+    code = code == ENGINE_EXIT_OK ? serve_once(context, starting, version)
+                                  : fail(&error, code);
+    (void)zmq_ctx_term(context);
     return code;
 }
 
@@ -304,16 +312,13 @@ static int serve(const struct settings *settings, const char *version)
         exit_now(fail(&error, ENGINE_EXIT_OS_ERROR));
     }
     peer_tcp_tune_dialers();
-    void *context = resources_open_context(needs.io_threads, &error);
-    int code = ENGINE_EXIT_OS_ERROR;
-    if (context != NULL && self_test_libzmq(context, &error)) {
-        code = serve_runs(context, settings, version);
-    } else {
-        (void)fail(&error, code);
+    // The node restarts in place, for example as a learner on a stale directory (M1).
+    struct starting starting = {0};
+    int code = ENGINE_EXIT_AGAIN;
+    while (code == ENGINE_EXIT_AGAIN) {
+        code = serve_in_context(&starting, settings, version);
     }
-    if (context != NULL) {
-        (void)zmq_ctx_term(context);
-    }
+    files_close_directory(&starting.old_files);
     log_flush();
     return code;
 }
