@@ -29,8 +29,10 @@ instructions() {
         }' | tac
 }
 
+declare -A variables # of each stage, by its name
 from() { # BASE [AS NAME]
-    arguments=()
+    arguments=() stage=${3:-last}
+    variables[$stage]=${variables[$1]:-}
     [ "$1" != scratch ] || image=$(mktemp -dp "$root")
     [ "$1" = debian:13 ] || { [ "$1" = scratch ] || grep -q "^FROM .* AS $1\$" config/Dockerfile; return; }
     http_proxy=$proxy unshare -m debootstrap --variant=minbase trixie "$root" "$mirror" >/dev/null
@@ -57,9 +59,13 @@ build() {
         FROM) from "${words[@]}" ;;
         WORKDIR) directory=$rest && mkdir -p "$root$directory" ;;
         COPY) copy "${words[@]}" ;;
+        ENV) variables[$stage]+=" $rest" ;;
         ARG) [ "$rest" = TARGETARCH ] || exit 1; arguments=(${goal:+TARGETARCH=amd64}) ;;
-        RUN) chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" \
-            sh -c "$rest" </dev/null | tail -n 3 ;;
+        RUN)
+            read -ra words <<<"${variables[$stage]}"
+            chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" "${words[@]}" \
+                sh -c "$rest" </dev/null | tail -n 3
+            ;;
         esac
     done
 }
