@@ -29,10 +29,10 @@ instructions() {
         }' | tac
 }
 
-declare -A variables # of each stage, by its name
+declare -A variables directories # of each stage, by its name
 from() { # BASE [AS NAME]
     arguments=() stage=${3:-last}
-    variables[$stage]=${variables[$1]:-}
+    variables[$stage]=${variables[$1]:-} directory=${directories[$1]:-/}
     [ "$1" != scratch ] || image=$(mktemp -dp "$root")
     [ "$1" = debian:13 ] || { [ "$1" = scratch ] || grep -q "^FROM .* AS $1\$" config/Dockerfile; return; }
     http_proxy=$proxy unshare -m debootstrap --variant=minbase trixie "$root" "$mirror" >/dev/null
@@ -57,7 +57,7 @@ build() {
         read -ra words <<<"$rest"
         case $instruction in
         FROM) from "${words[@]}" ;;
-        WORKDIR) directory=$rest && mkdir -p "$root$directory" ;;
+        WORKDIR) directory=$rest && directories[$stage]=$rest && mkdir -p "$root$directory" ;;
         COPY) copy "${words[@]}" ;;
         ENV) variables[$stage]+=" $rest" ;;
         ARG) [ "$rest" = TARGETARCH ] || exit 1; arguments=(${goal:+TARGETARCH=amd64}) ;;
@@ -72,7 +72,7 @@ build() {
 
 build < <(instructions)
 
-built=$root$directory/build
+built=$root${directories[sources]}/build
 if [ -z "$goal" ]; then
     [ ! -e "$built/static" ] || { echo 'FAIL the classic builder would compile the static program' && exit 1; }
     rmdir "$root/tools" || { echo "FAIL the classic builder would download etcd's programs" && exit 1; }
