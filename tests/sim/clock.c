@@ -1,8 +1,21 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "sim/machines.h"
 
 #define RIGHT_PPM 1000000u
+
+static const struct world *wall_world;
+
+void clock_set_wall(const struct world *world)
+{
+    wall_world = world;
+}
+
+uint64_t clock_read_wall_us(void)
+{
+    return WALL_US + (wall_world != NULL ? wall_world->now_us : 0);
+}
 
 void clock_reset(struct world *world, struct node *node)
 {

@@ -144,7 +144,7 @@ make_service(struct world *world, struct node *node, const struct wal_recovery *
         .respond = answer,
         .audit = auditing_take_line,
         .send_event = tell,
-        .wall_us = swarm->has_tokens ? tokens_wall_us : NULL};
+        .wall_us = swarm->has_tokens ? clock_read_wall_us : NULL};
     node->service = service_new(node->replica, &settings, &callbacks);
 }
 

@@ -361,8 +361,8 @@ void site_take_answer(void *context,
     }
     site_judge_turn(site, server);
     CHECK(server->cluster != NULL);
-    TRACE(site->world, NULL, "%s acknowledges k%llu", label(server),
-          (unsigned long long)reply->id);
+    TRACE(site->world, NULL, "%s acknowledges k%llu at revision %llu", label(server),
+          (unsigned long long)reply->id, (unsigned long long)reply->revision);
     if (server->cluster == server->left) {
         SITE_FAIL(site, "replaced", "%s has stopped at its successor, and serves again",
                   label(server));

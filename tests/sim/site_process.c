@@ -310,6 +310,8 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
     machine->joins = seating->joins;
     machine->home = seating->home;
     struct replica_settings settings = machine_draw_settings(machine, recovery);
+    clock_set_wall(machine->machines->world);
+    settings.wall_us = clock_read_wall_us; // the clock of recoveries and restores (C10)
     settings.address_book = &seating->address_book;
     settings.expects_returning = process->settings.is_rejoin;
     settings.rank =

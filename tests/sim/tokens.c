@@ -5,7 +5,6 @@
  */
 #include "sim/tokens.h"
 
-#include "sim/machines.h"
 #include "sim/world.h"
 
 #include "protocol/wire/user.h"
@@ -27,13 +26,6 @@ enum {
 #define MISSING_KEY "u/no ne" // no member can have this name, so an order changes nothing
 #define NO_BRAKE    "{\"caller\": \"nobody\", \"seconds\": 0}"
 
-static const struct world *clock_world;
-
-uint64_t tokens_wall_us(void)
-{
-    return WALL_US + (clock_world != NULL ? clock_world->now_us : 0);
-}
-
 /* ---- what is sent ---- */
 
 static void plan(struct world *world)
@@ -48,7 +40,7 @@ static void plan(struct world *world)
 
 void tokens_reset(struct world *world)
 {
-    clock_world = world;
+    clock_set_wall(world);
     world->tokens.token_count = 0;
     world->tokens.call_count = 0;
     if (world->swarm.has_tokens) {

@@ -50,8 +50,6 @@ struct sim_tokens {
 };
 
 void tokens_reset(struct world *world);
-/* The wall clock in the world of the last tokens_reset(). All nodes agree on it. */
-uint64_t tokens_wall_us(void);
 /* Sends a call to some node, and plans the next. */
 void tokens_act(struct world *world);
 

@@ -389,6 +389,9 @@ void world_prepare(struct world *world, uint64_t seed);
 bool world_run(struct world *world, uint64_t seed, bool is_tracing);
 
 /* ---- clock.c ---- */
+/* The wall clock follows the time of this world. All nodes agree on it. */
+void clock_set_wall(const struct world *world);
+uint64_t clock_read_wall_us(void);
 void clock_reset(struct world *world, struct node *node);
 uint64_t clock_own_us(const struct world *world, const struct node *node);
 uint64_t clock_own_ms(const struct world *world, const struct node *node);
