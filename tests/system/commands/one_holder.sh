@@ -29,7 +29,7 @@ etcd_put() { v3 kv/put "{\"key\": \"$(base64_of "$1")\", \"lease\": $2}" >out; }
 exists() { "$consens" get "$1" &>out; }
 is_missing() { ! exists "$1"; }
 # Prints 1 if a new holder tells its terminal that it waits out a grace.
-waits_for_grace() { script -qec "'$consens' lock $1 -- true" /dev/null </dev/null | grep -c 'for the last holder'; }
+waits_for_grace() { python3 "$here/typist.py" "$consens" lock "$1" -- true </dev/null | grep -c 'for the last holder'; }
 for lease in 1 2 3 4; do v3 lease/grant "{\"ID\": $lease, \"TTL\": 600}" >out; done
 
 # ---- etcd's clients

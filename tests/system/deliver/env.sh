@@ -55,10 +55,10 @@ is 'a restart restores the modes of the terminal' echo "$(python3 "$here/typist.
 is '... as does a lock whose command is killed' echo "$(python3 "$here/typist.py" sh -c \
     'consens lock locks/t -- sh -c "stty -echo; kill \$\$"; stty -a' </dev/null | grep -oE -- '-?\becho\b')"
 set_key c/N 1
-outlives='[ "$N" = 1 ] || exec echo restarted; trap "consens put c/N 2" INT; turns=$(seq 300); touch console
+outlives='[ "$N" = 1 ] || exec echo restarted; trap "consens put c/N 2" INT; turns=$(seq 300); echo prompt
     for _ in $turns; do sleep 0.1; done' # Ctrl-C must not hit seq
-is 'a console that outlives Ctrl-C is still restarted' restarted "$({ until_true 30 test -e console; printf '\3'; until_true 30 test -e over; } |
-    { script -qec "exec '$consens' env c/ --restart --kill-timeout 1s -- sh -c '$outlives'" /dev/null; touch over; } | grep -o 'restarted')"
+is 'a console that outlives Ctrl-C is still restarted' restarted "$(printf '\3' |
+    python3 "$here/typist.py" "$consens" env c/ --restart --kill-timeout 1s -- sh -c "$outlives" | grep -o 'restarted')"
 set_key f/N 1
 takes_terminal='[ "$N" = 1 ] || exec python3 -c "import os; print(os.tcgetpgrp(0) == os.getpgrp())"
     exec python3 -c "import os, signal
