@@ -8,6 +8,7 @@ import sys
 keys = sys.stdin.buffer.read()
 pid, terminal = pty.fork()
 if pid == 0:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # a script's background jobs ignore it
     os.execvp(sys.argv[1], sys.argv[1:])
 signal.alarm(60)  # the end of this program hangs up the terminal
 try:
