@@ -16,7 +16,7 @@
 
 enum {
     LEVEL_BASE = 6, // every member supports it, and no new command is logged below it
-    LEVEL_OWN = 7,  // the highest level that this release supports
+    LEVEL_OWN = 8,  // the highest level that this release supports
 };
 
 // These features wait until every member supports their level.
@@ -37,6 +37,18 @@ enum {
     LEVEL_AUTHORS = 7,
     // The teams share the stored responses, whose capacity is logged; none is dropped early (X9).
     LEVEL_FAIR_RESPONSES = 7,
+    // Only its fencing token, its TTL or an administrator's explicit order ends a lock.
+    LEVEL_GUARDED_LOCKS = 8,
+    // A touch that gives a key its first TTL is a write, with a revision and an author.
+    LEVEL_FIRST_TTLS = 8,
+    // A deletion counts and reports the owned keys that it takes with it.
+    LEVEL_OWNED_DELETIONS = 8,
+    // An erase also removes the values from stored responses, and etcd's Defragment is one.
+    LEVEL_WHOLE_ERASE = 8,
+    // A declaration revives no expired token, and keeps the terms that it does not name.
+    LEVEL_LASTING_TERMS = 8,
+    // A change of members, a leadership transfer and a backup are each an entry of the log first.
+    LEVEL_LOGGED_ORDERS = 8,
 };
 
 // These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.

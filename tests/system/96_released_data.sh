@@ -8,7 +8,7 @@ unpack() { # ARCHIVE: into $work; of the zeros that files are prepared with, non
         if [ "$TAR_SIZE" -gt 0 ]; then fallocate -xl "$TAR_SIZE" "$TAR_FILENAME"; fi' # a node would refill a sparse log
 }
 
-has_level() { [ "$(field "$1" cluster_level)" = 7 ]; }
+has_level() { [ "$(field "$1" cluster_level)" = 8 ]; }
 
 has_jumped() { (($(field 0 revision) > 10 ** 12)); }
 
@@ -49,7 +49,7 @@ for archive in "$released"/*/cluster.tar.xz; do
     for i in 0 3; do is "$commit: a write" created "$(put_until $i new "after $commit")"; done
 
     for i in 0 1 2 3; do until_true 30 has_level $i; done
-    is "$commit: all reach level 7" '7 7 7 7' "$(for i in 0 1 2 3; do field $i cluster_level; done | xargs)"
+    is "$commit: all reach level 8" '8 8 8 8' "$(for i in 0 1 2 3; do field $i cluster_level; done | xargs)"
 
     stop_released
     start_released

@@ -92,7 +92,7 @@ static void members_show_what_this_node_knows(void **state)
     expect(nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
            "\"role\":\"forming\",\"address\":\"n1\",\"durable\":0,\"decided\":0,"
-           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":7,"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":8,"
            "\"version\":\"1.0-test\",\"url\":null,\"client\":null,"
            "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\","
            "\"failures_tolerated_if_changed\":0,"
@@ -111,7 +111,7 @@ static void members_show_what_this_node_knows(void **state)
         (void)snprintf(text, sizeof text,
                        "\"name\":\"n%u\",\"seat\":%u,\"role\":\"leader\","
                        "\"address\":\"n%u\",\"durable\":1,\"decided\":1,\"behind\":0,"
-                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":7,"
+                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":8,"
                        "\"version\":\"1.0-test\",",
                        leader + 1, leader, leader + 1, seat == leader ? "null" : "1");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);

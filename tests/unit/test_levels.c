@@ -220,7 +220,7 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
     const char *status =
         (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level\":7,\"cluster_level\":6"));
+    assert_non_null(strstr(status, "\"level\":8,\"cluster_level\":6"));
 }
 
 static void a_marker_tells_no_level(void **state)

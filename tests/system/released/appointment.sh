@@ -53,6 +53,6 @@ is '... with only one other node' created "$(put_until 2 quorum 1)"
 resume "$consens" 0
 replace "$consens" 2 'is upgraded'
 for i in 0 1 2; do
-    until_true 60 has_level $i 7
-    is "n$((i + 1)) has the keys at level 7" "7 $stored" "$(field $i cluster_level) $(values $i)"
+    until_true 60 has_level $i 8
+    is "n$((i + 1)) has the keys at level 8" "8 $stored" "$(field $i cluster_level) $(values $i)"
 done

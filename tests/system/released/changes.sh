@@ -46,8 +46,8 @@ upgrade() { # WHAT, the nodes that start first, those that start after a write
     until_true 60 has_changed
     is '... and the change is finished' "$wanted" "$(members 1)"
     for i in "${nodes[@]}"; do
-        until_true 60 is_ready "$i" && until_true 60 has_level "$i" 7
-        is "... and n$((i + 1)) has all keys and members, at level 7" "7 ${stored}1 $wanted" \
+        until_true 60 is_ready "$i" && until_true 60 has_level "$i" 8
+        is "... and n$((i + 1)) has all keys and members, at level 8" "8 ${stored}1 $wanted" \
             "$(field "$i" cluster_level) $(values "$i")$(get_until "$i" new) $(members "$i")"
     done
     for i in 0 1 2 3; do kill_nine $i; done

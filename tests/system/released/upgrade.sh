@@ -127,8 +127,8 @@ succeeds 'the replica is removed' until_true 30 quietly cli "$consens" root memb
 
 # ---- the whole upgrade ----
 upgrade 2
-until_true 30 has_levels '7 7 7'
-is 'after the last upgrade the cluster is at level 7' '7 7 7' "$(levels)"
+until_true 30 has_levels '8 8 8'
+is 'after the last upgrade the cluster is at level 8' '8 8 8' "$(levels)"
 succeeds "$release saves a backup of the upgraded cluster" cli "$earlier" root snapshot save upgraded
 succeeds '... which this release restores' "$consens" snapshot restore upgraded --data restored-later
 touch stop
@@ -148,7 +148,7 @@ succeeds 'all nodes have the same state' until_true 30 same_digests
 
 stop 0
 out=$(timeout 60 "$earlier" server --config consens.cfg --node n1 2>&1)
-is "$release refuses a directory at level 7" 65 $?
+is "$release refuses a directory at level 8" 65 $?
 like '... and asks for a later release' 'release' "$out"
 start 0
 succeeds '... which opens it again' until_true 60 is_whole
@@ -167,7 +167,7 @@ upgrade_with() { # SETTING
         succeeds "... and n$((i + 1)) is upgraded" until_true 60 is_whole
         succeeds '... and warns of the setting' until_true 30 has_warned $i
     done
-    succeeds '... and the cluster reaches level 7' until_true 30 has_levels '7 7 7'
+    succeeds '... and the cluster reaches level 8' until_true 30 has_levels '8 8 8'
     for i in 0 1 2; do
         is "... and n$((i + 1)) has its cluster, and all writes" "$cluster saved keptkeptkept" \
             "$(field $i cluster_id) $(as_root "$(url $i)/old") $(as_root "$(url $i)/$1/[0-2]")"

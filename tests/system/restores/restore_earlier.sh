@@ -8,9 +8,9 @@ for i in 0 1 2; do begin $i --adopt; done
 serves "they form a cluster"
 is "with the keys" saved "$(get_until 2 key)"
 is "with the revisions that d24b885 gave them" $(($(<revision) + 1000000000001)) "$(write 0 other 1)"
-has_level() { [ "$(field 0 cluster_level)" = 7 ]; }
+has_level() { [ "$(field 0 cluster_level)" = 8 ]; }
 until_true 30 has_level
-is "at level 7" 0 $?
+is "at level 8" 0 $?
 
 for i in 0 1 2; do
     kill_nine $i
