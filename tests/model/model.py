@@ -105,13 +105,14 @@ class Change:
         self.state = state.copy()
         self.revision = state.revision + 1
         self.moment = moment
+        self.operations = []
         self.owned = []  # keys that get an owner
         self.refusals = []  # (operation, code)
         self.has_changed = False
 
     def run(self, operations):
         """Each is [word, key, value or amount if it has one, options]."""
-        operations = self.name_adds(operations)
+        self.operations = operations = self.name_adds(operations)
         self.check_names(operations)
         results, refusals = [], self.refusals
         for at, (op, *arguments, options) in enumerate(operations):
@@ -203,7 +204,15 @@ class Change:
         keys = sorted(name for name in self.state.items if in_range(name, key, end))
         for name in keys:
             self.delete(name)
-        return self.result("deleted", None, b"%d" % len(keys), keys if prev_item else [])
+        count = len(keys) + sum(item.owner in keys and not self.is_released(name)
+                                for name, item in self.state.items.items())
+        return self.result("deleted", None, b"%d" % count, keys if prev_item else [])
+
+    def is_released(self, name):
+        """A later operation deletes the key itself, or writes it without its owner."""
+        return any(in_range(name, key, options.get("end")) if op == "clear" else
+                   key == name and (op == "delete" or (op == "put" and "keep" not in options))
+                   for op, key, *_, options in self.operations[len(self.owned):])
 
     def get(self, key):
         return read(self.state, {"op": "get", "key": key}, self.moment)
@@ -219,7 +228,10 @@ class Change:
         if not old:
             return self.result("not_found", key)
         ttl = ttl_ms or old.ttl
-        self.state.items[key] = old._replace(ttl=ttl, ends=self.ends(ttl))
+        if ttl and (not old.ttl or ttl < old.ttl):  # it shortens the key's life, and so is a write
+            self.write(key, old.value, ttl, old.owner, self.ends(ttl))
+        else:
+            self.state.items[key] = old._replace(ttl=ttl, ends=self.ends(ttl))
         return self.result("ok", key, b"%d" % ttl)
 
     def incr(self, key, amount, ttl_ms=0):

@@ -7,6 +7,7 @@
 
 #include "engine/kv/records/load.h"
 #include "engine/kv/records/save.h"
+#include "engine/kv/txn/renewal.h"
 #include "protocol/wire/branches.h"
 #include "protocol/wire/client_response.h"
 #include "unit/support/draw.h"
@@ -135,6 +136,41 @@ static void touch_and_write_begin_the_time_again(void **context)
 
 /* ---- owners -------------------------------------------------------------------------- */
 
+/* Returns the number of revisions that the touch has taken. */
+static uint64_t touch_key(struct state *state, const char *key, uint64_t ttl_ms)
+{
+    const uint64_t before = kv_revision(state->kv);
+    const struct command command = {
+        .op = {.number = OP_TOUCH, .key = view_of_text(key), .ttl_ms = ttl_ms}};
+    const bool is_renewal = kv_only_renews(state->kv, &command);
+    const struct response response = apply(state, &command);
+    assert_int_equal(response.result.status, CS_OK);
+    assert_int_equal(is_renewal, response.revision == before);
+    return response.revision - before;
+}
+
+static void a_touch_that_shortens_a_life_is_a_write(void **context)
+{
+    struct state *state = *context;
+    struct kv_item item;
+    kv_raise_level(state->kv, LEVEL_FIRST_TTLS - 1);
+    (void)put(state, "old", 0, "");
+    assert_int_equal(touch_key(state, "old", 500), 0); // as old logs have it
+    kv_raise_level(state->kv, LEVEL_FIRST_TTLS);
+    (void)put(state, "a", 0, "old");
+    assert_int_equal(touch_key(state, "a", 0), 0);
+    assert_int_equal(touch_key(state, "a", 500), 1);
+    assert_int_equal(touch_key(state, "a", 500), 0);
+    assert_int_equal(touch_key(state, "a", 600), 0);
+    assert_int_equal(touch_key(state, "a", 599), 1);
+    assert_int_equal(kv_get(state->kv, TEXT("a"), &item), CS_OK);
+    assert_text(item.value, "value");
+    assert_text(item.owner, "old");
+    assert_int_equal(item.version, 3);
+    assert_int_equal(item.modified_revision, kv_revision(state->kv));
+    assert_int_equal(item.deadline_ms, 1599);
+}
+
 static void keys_go_with_their_owner(void **context)
 {
     struct state *state = *context;
@@ -253,6 +289,34 @@ apply_draft(struct state *state, const struct draft *draft, const char *once)
     struct response response = apply(state, &command);
     buffer_fini(&bytes);
     return response;
+}
+
+static void a_clear_counts_the_keys_that_it_takes_along(void **context)
+{
+    struct state *state = *context;
+    static const char *const OWNED[] = {"a",    "host/a", "host0",
+                                        "kept", "freed",  "deleted"};
+    const struct draft draft = {
+        .operations = {{.number = OP_CLEAR, .key = TEXT("host")},
+                       {.number = OP_PUT, .key = TEXT("kept"), .flags = OPERATION_KEEPS},
+                       {.number = OP_PUT, .key = TEXT("freed")},
+                       {.number = OP_DELETE, .key = TEXT("deleted")}},
+        .size = {0, 4}};
+    for (uint32_t level = LEVEL_OWNED_DELETIONS - 1; level <= LEVEL_OWNED_DELETIONS;
+         level++) {
+        struct key_result result;
+        kv_raise_level(state->kv, level);
+        (void)put(state, "host/", 0, "");
+        for (size_t i = 0; i < sizeof OWNED / sizeof *OWNED; i++) {
+            (void)put(state, OWNED[i], 0, "host/");
+        }
+        struct response response = apply_draft(state, &draft, "");
+        assert_true(key_result_take(&response.results, &result));
+        assert_text(result.value, level < LEVEL_OWNED_DELETIONS ? "3" : "5");
+        assert_int_equal(response.effect->deleted_count, 6);
+        assert_int_equal(response.effect->owned_count, 2);
+        assert_int_equal(kv_item_count(state->kv), 1);
+    }
 }
 
 static void all_operations_are_done_or_none(void **context)
@@ -620,7 +684,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(keys_go_when_their_time_has_passed),
         TEST(touch_and_write_begin_the_time_again),
+        TEST(a_touch_that_shortens_a_life_is_a_write),
         TEST(keys_go_with_their_owner),
+        TEST(a_clear_counts_the_keys_that_it_takes_along),
         TEST(numbers_are_added_to),
         TEST(added_keys_are_in_order),
         TEST(added_keys_follow_those_of_an_import),

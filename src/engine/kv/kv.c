@@ -50,6 +50,7 @@ void kv_destroy(struct kv **kv)
     buffer_fini(&(*kv)->scratch->texts);
     buffer_fini(&(*kv)->scratch->items);
     buffer_fini(&(*kv)->scratch->results);
+    buffer_fini(&(*kv)->scratch->owned_keys);
     free((*kv)->scratch);
     buffer_fini(&(*kv)->marked);
     free(*kv);
@@ -150,7 +151,8 @@ static void apply_plain(struct kv *kv,
                                   ? NULL
                                   : items_find(&kv->items, command->op.key);
     if (holds(command, item)) {
-        operation_apply(kv, &command->op, kv->revision + 1, time_ms, NULL, result);
+        operation_apply(kv, &command->op, nullptr, kv->revision + 1, time_ms, NULL,
+                        result);
         (void)state_remove_owned(kv);
     } else {
         *result = item_result(CS_PRECONDITION, item);
@@ -210,8 +212,9 @@ static void apply(struct kv *kv,
                   uint64_t time_ms,
                   struct response *out_response)
 {
-    kv->effect = (struct write_effect){kv->revision, 0, &command->op,
-                                       command->op.number != OP_TXN};
+    kv->effect = (struct write_effect){.prior_revision = kv->revision,
+                                       .operations = &command->op,
+                                       .operation_count = command->op.number != OP_TXN};
     kv_raise_level(kv, command->op.number == OP_TXN ? LEVEL_FIRST : LEVEL_PLAIN);
     if (command->op.number == OP_SESSION) {
         out_response->result.status = CS_OK;

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/extremes.h"
+#include "base/limits.h"
 #include "base/work.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/store/list_page.h"
@@ -123,11 +124,28 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
     items_remove(&kv->items, item);
 }
 
+/* Keeps the names of a command's first owned keys, for the audit. */
+static void note_owned(struct kv *kv, struct cs_view key)
+{
+    enum { NAMES_BYTES_MAX = 64 * 1024 };
+    struct cs_buffer *names = &kv->scratch->owned_keys;
+    const uint32_t bytes = (uint32_t)key.bytes;
+    names->bytes = kv->effect.owned_keys.bytes;
+    if (kv->effect.owned_count++ < LIMIT_CASE_PARTS && names->bytes < NAMES_BYTES_MAX) {
+        buffer_append(names, &bytes, sizeof bytes);
+        buffer_append(names, key.data, key.bytes);
+        kv->effect.owned_keys = view_of_buffer(names);
+    }
+}
+
 void state_remove(struct kv *kv, struct item *item, enum change_reason reason)
 {
     const struct kv_item view = item_view(item);
     broken_locks_note(&kv->broken_locks, &view, reason, kv->time_ms);
     kv->effect.deleted_count++;
+    if (reason == REASON_OWNER_DELETED) {
+        note_owned(kv, view.key);
+    }
     expiries_note_deleted(&kv->items.expiries, item_key(item));
     if (kv->work < kv->mark_at_work) {
         free_item(kv, item, reason);
@@ -183,6 +201,7 @@ void state_end_lease(struct kv *kv, struct lease *lease)
     CHECK(kv->ending == 0); // so many keys end the expiry of a slot
     if (lease->key_count > LIMIT_CLEARED_KEYS && kv->mark_at_work != UINT64_MAX) {
         kv->effect.deleted_count += lease->key_count;
+        kv->effect.owned_count += lease->key_count;
         kv->ending = lease->terms.id; // even marking them would take too long
         return;
     }

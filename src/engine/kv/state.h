@@ -45,6 +45,7 @@ struct scratch { // working memory; it may change while the state is const
     struct cs_buffer texts;                // values in results
     struct cs_buffer items;                // of one result
     struct cs_buffer results;              // packed
+    struct cs_buffer owned_keys;           // of struct write_effect
     uint64_t work;                         // of conditions and checks
     LIST_HEAD(scan_list, page_scan) scans; // in progress (list_page.h)
 };

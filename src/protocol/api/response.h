@@ -53,6 +53,8 @@ struct write_effect {
     uint64_t deleted_count;             // keys, with those of owners and leases
     const struct operation *operations; // those that ran; `results` has theirs, if any
     uint32_t operation_count;
+    uint64_t owned_count;      // the deleted keys that ended with their owner or lease
+    struct cs_view owned_keys; // the first of them, each after its length as a uint32_t
 };
 
 enum watch_event {

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "engine/kv/store/list_page.h"
+#include "protocol/api/lock.h"
 #include "protocol/wire/client_response.h"
 
 #include <inttypes.h>
@@ -15,6 +16,7 @@ enum { NUMBER_BYTES_MAX = 20 }; // a sign and 19 digits
 
 struct change { // the operation being applied
     const struct operation *operation;
+    const struct write_set *writes; // of its request; NULL: a clear counts no owned keys
     uint64_t revision;
     uint64_t time_ms;
     struct item *item; // of its key; NULL: there is none
@@ -183,6 +185,26 @@ static enum cs_status apply_delete(struct kv *kv, struct change *change)
     return CS_DELETED;
 }
 
+/*
+ * Counts the keys that end with this owner, and that no operation deletes or releases. They are
+ * deleted at the end of the request.
+ */
+static int64_t
+count_taken_along(const struct kv *kv, const struct change *change, struct cs_view key)
+{
+    const struct owner *owner = change->writes != nullptr
+                                    ? expiries_find_owner(&kv->items.expiries, key)
+                                    : nullptr;
+    struct expiry *owned = owner != nullptr ? LIST_FIRST(&owner->owned) : nullptr;
+    int64_t count = 0;
+    for (; owned != nullptr; owned = LIST_NEXT(owned, owned)) {
+        const struct item *item = item_of_expiry(owned);
+        const struct operation *last = write_set_find(change->writes, item_key(item));
+        count += last == nullptr || operation_keeps_owner(last, item) ? 1 : 0;
+    }
+    return count;
+}
+
 static enum cs_status apply_clear(struct kv *kv, struct change *change)
 {
     int64_t count = 0;
@@ -193,9 +215,9 @@ static enum cs_status apply_clear(struct kv *kv, struct change *change)
         struct item *next = items_next(item);
         if (!item_is_marked(item)) { // by an earlier deletion of this request
             return_item(change, item);
+            count += 1 + count_taken_along(kv, change, item_key(item));
             kv->revision = change->revision;
             state_remove(kv, item, REASON_DELETED);
-            count++;
         }
         item = next;
     }
@@ -216,7 +238,20 @@ static enum cs_status apply_add(struct kv *kv, struct change *change)
     return write(kv, change, &to);
 }
 
-/* Renews the TTL. The value does not change, so the key keeps its revision. */
+bool operation_shortens_life(const struct kv *kv, const struct operation *touch)
+{
+    const struct item *item =
+        touch->ttl_ms > 0 ? items_find(&kv->items, touch->key) : nullptr;
+    if (item == nullptr || kv->level < LEVEL_FIRST_TTLS) {
+        return false;
+    }
+    const struct kv_item now = item_view(item);
+    // A lock's release gives the marker a TTL, in the request that deletes it.
+    return (now.ttl_ms == 0 || touch->ttl_ms < now.ttl_ms) &&
+           !lock_is_marker(now.key, now.owner);
+}
+
+/* A renewal keeps the key's revision. A touch that shortens the key's life is a write. */
 static enum cs_status apply_touch(struct kv *kv, struct change *change)
 {
     if (change->item == NULL) {
@@ -225,7 +260,11 @@ static enum cs_status apply_touch(struct kv *kv, struct change *change)
     struct kv_item to = item_view(change->item);
     uint64_t ttl_ms = change->operation->ttl_ms;
     set_ttl(&to, ttl_ms > 0 ? ttl_ms : to.ttl_ms, change->time_ms);
-    if (to.ttl_ms > 0) {
+    if (operation_shortens_life(kv, change->operation)) {
+        to.key = change->operation->key;
+        to.value = keep_text(change->texts, to.value); // the write may move the item
+        (void)write(kv, change, &to);
+    } else if (to.ttl_ms > 0) {
         change->item = state_renew(kv, change->item, &to);
     }
     return_number(change, (int64_t)to.ttl_ms);
@@ -477,6 +516,7 @@ size_t operation_result_bytes(const struct kv *kv, const struct operation *opera
 
 void operation_apply(struct kv *kv,
                      const struct operation *operation,
+                     const struct write_set *writes,
                      uint64_t revision,
                      uint64_t time_ms,
                      struct cs_buffer *texts,
@@ -484,6 +524,7 @@ void operation_apply(struct kv *kv,
 {
     struct change change = {
         .operation = operation,
+        .writes = writes,
         .revision = revision,
         .time_ms = time_ms,
         .item = items_find(&kv->items, operation->key),

@@ -9,6 +9,7 @@
 #define CONSENS_ENGINE_KV_TXN_OPERATIONS_H
 
 #include "engine/kv/state.h"
+#include "engine/kv/txn/write_set.h"
 #include "protocol/api/range.h"
 #include "protocol/wire/branches.h"
 
@@ -27,6 +28,8 @@ bool operation_is_removal(const struct operation *operation);
 bool operation_keeps_owner(const struct operation *operation, const struct item *item);
 /* True if it deletes a key that exists, or a prefix. */
 bool operation_deletes(const struct kv *kv, const struct operation *operation);
+/* True if the touch gives a key its first TTL, or a shorter one, and so is a write. */
+bool operation_shortens_life(const struct kv *kv, const struct operation *touch);
 /* True if it may store a new value, and so needs free space. */
 bool operation_stores(const struct operation *operation);
 /* An upper bound of the size of the value that it stores. */
@@ -49,10 +52,12 @@ enum kv_reason operation_check(const struct kv *kv,
 /*
  * The state advances to `revision` if the operation changes a key. The key of an ADD is the new
  * key's full name. The result's value is appended to `texts`. It and the result's items
- * are valid until the next operation.
+ * are valid until the next operation. With `writes`, those of its request, a clear also counts the
+ * keys that it takes along with their owners.
  */
 void operation_apply(struct kv *kv,
                      const struct operation *operation,
+                     const struct write_set *writes,
                      uint64_t revision,
                      uint64_t time_ms,
                      struct cs_buffer *texts,

@@ -1,7 +1,7 @@
 #include "engine/kv/txn/renewal.h"
 
 #include "engine/kv/etcd.h"
-#include "engine/kv/state.h"
+#include "engine/kv/txn/operations.h"
 
 /* A value of 0 means none. */
 static void lower(uint64_t *least, uint64_t value)
@@ -45,6 +45,12 @@ struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *comma
     return renewal;
 }
 
+static bool is_renewal(const struct kv *kv, const struct operation *operation)
+{
+    return operation->number == OP_LEASE_RENEW ||
+           (operation->number == OP_TOUCH && !operation_shortens_life(kv, operation));
+}
+
 bool kv_only_renews(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
@@ -52,8 +58,7 @@ bool kv_only_renews(const struct kv *kv, const struct command *command)
         return false;
     }
     for (uint32_t i = 0; i < branches.total.operation_count; i++) {
-        uint32_t number = branches.operations[i].number;
-        if (number != OP_TOUCH && number != OP_LEASE_RENEW) {
+        if (!is_renewal(kv, &branches.operations[i])) {
             return false;
         }
     }
@@ -80,7 +85,7 @@ bool kv_only_releases(const struct kv *kv, const struct command *command)
         return false;
     }
     for (uint32_t i = 0; i < branches.total.operation_count; i++) {
-        if (branches.operations[i].number == OP_TOUCH) {
+        if (is_renewal(kv, &branches.operations[i])) {
             // of the marker (protocol/api/lock.h); a rate limit lets renewals pass, too
             continue;
         }

@@ -24,7 +24,7 @@ static inline bool kv_may_renew(const struct operation *operation)
 
 struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *command);
 
-/* True if all its operations are touches or lease renewals, which change no value or revision. */
+/* True if all its operations renew keys or leases, and so change no value or revision. */
 bool kv_only_renews(const struct kv *kv, const struct command *command);
 /* True for at least the writes that add or remove the key or the lease of a Lock call (K12). */
 bool kv_may_concern_waiter(const struct kv *kv, const struct command *command);

@@ -175,12 +175,15 @@ static const struct operation *prepare(const struct kv *kv,
     return operations;
 }
 
-static void run_step(struct kv *kv, struct txn_run *run, const struct operation *step)
+static void run_step(struct kv *kv,
+                     struct txn_run *run,
+                     const struct operation *step,
+                     const struct write_set *writes)
 {
     struct scratch *scratch = kv->scratch;
     scratch->texts.bytes = 0;
     if (op_is_write(step->number)) {
-        operation_apply(kv, step, run->revision, run->time_ms, &scratch->texts,
+        operation_apply(kv, step, writes, run->revision, run->time_ms, &scratch->texts,
                         &run->result);
     } else {
         reads_run(kv, step, run->time_ms, &run->result);
@@ -231,7 +234,7 @@ static void write_some(struct kv *kv, struct txn_run *run, struct response *resp
             return;
         }
         if (op_effect(step->number) != EFFECT_CLEARS || step->flags != 0) {
-            run_step(kv, run, step);
+            run_step(kv, run, step, nullptr);
         } else if (!operation_clear_some(kv, step, run->revision, &run->cleared_count,
                                          &run->result)) {
             return;
@@ -260,6 +263,16 @@ void kv_continue(struct kv *kv, struct response *response)
             write_some(kv, run, response);
         }
     } while (run->stage != TXN_DONE && kv->mark_at_work == UINT64_MAX);
+}
+
+static bool has_clear(const struct operation *operations, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (op_effect(operations[i].number) == EFFECT_CLEARS) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void txn_apply(struct kv *kv,
@@ -293,8 +306,16 @@ void txn_apply(struct kv *kv,
     uint32_t count = 0;
     const struct operation *operations =
         prepare(kv, command->user, &branches, &run->storage, &count, out_response);
+    // Guards serve etcd's API, whose count is that of the range and of its previous items.
+    const bool counts_owned = kv->level >= LEVEL_OWNED_DELETIONS &&
+                              branches.guards == nullptr && has_clear(operations, count);
+    struct write_set writes;
+    if (counts_owned) {
+        (void)write_set_init(&writes, operations, count,
+                             kv->level); // prepare() has checked it
+    }
     for (uint32_t i = 0; i < count; i++) {
-        run_step(kv, run, &operations[i]);
+        run_step(kv, run, &operations[i], counts_owned ? &writes : nullptr);
         key_result_pack(&kv->scratch->results, &run->result);
     }
     (void)state_remove_owned(kv);
