@@ -67,20 +67,11 @@ void spec_election_forget(struct monitor *monitor, uint32_t seat)
  * ---- the end of a round
  */
 
-/*
- * A tick comes with each event, after it: a round may end in a step that has another event.
- * What that event made of the node is what the round finds.
- */
+/* The role that the round finds, before a takeover changes it. */
 static uint32_t role_at_end(const struct monitor *monitor)
 {
-    const struct paxos_message *message = monitor->message;
-    if (!spec_election_takes_over(monitor)) {
-        return monitor->step->view->role;
-    }
-    bool is_nacked = message != NULL && message->type == PAXOS_NACK &&
-                     ballot_equal(message->ballot, monitor->election.my_ballot) &&
-                     monitor->election.was_nacked;
-    return is_nacked ? (uint32_t)PAXOS_FOLLOWER : monitor->view.role;
+    return spec_election_takes_over(monitor) ? monitor->view.role
+                                             : monitor->step->view->role;
 }
 
 /*
@@ -382,7 +373,8 @@ void spec_election_judge(struct monitor *monitor)
     uint64_t round = round_begun(monitor);
     bool takes_over = spec_election_takes_over(monitor);
     // A node alone asks nobody: where its rounds end cannot be seen.
-    bool is_round = round != 0 || after->peers == 0;
+    bool is_tick = monitor->step->event->type == PAXOS_EVENT_TICK;
+    bool is_round = round != 0 || (after->peers == 0 && is_tick);
     if (!takes_over) {
         note_promise(monitor);
     }
@@ -390,7 +382,7 @@ void spec_election_judge(struct monitor *monitor)
         election->leader = leader_heard(monitor);
     }
     if (takes_over) {
-        take_over(monitor, election->leader, is_round);
+        take_over(monitor, election->leader, is_round && is_tick);
         election->leader = after->leader;
         note_unhappy(monitor, true); // a Handover, and a round's end
     } else if (round != 0 && election->round != 0) {

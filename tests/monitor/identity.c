@@ -378,17 +378,14 @@ static void judge_stranger(struct monitor *monitor)
     if (monitor->step->event->type != PAXOS_EVENT_MESSAGE || monitor->message != NULL) {
         return;
     }
-    // A tick comes with each event: it may take over, finish phase 1, or end an adoption whose last
-    // step had another record. judge_config() lets that end change nothing else (M8).
+    // Any step may end an adoption whose last step had another record. judge_config() lets that end
+    // change nothing else (M8).
     bool ends_adoption = monitor->step->config->is_adopted < monitor->config.is_adopted;
-    bool is_quiet = effects->persist.kind == PAXOS_PERSIST_NONE || ends_adoption ||
-                    spec_election_takes_over(monitor) || spec_begins_leading(monitor) ||
-                    spec_roster_goes_alone(monitor);
-    EXPECT(
-        monitor, RULE_G1,
-        is_quiet && !effects->serve.wanted &&
-            (effects->decided == monitor->view.decided || spec_begins_leading(monitor)),
-        "a message of a stranger, an old life or to another life has an effect");
+    bool is_quiet = effects->persist.kind == PAXOS_PERSIST_NONE || ends_adoption;
+    EXPECT(monitor, RULE_G1,
+           is_quiet && !effects->serve.wanted &&
+               effects->decided == monitor->view.decided,
+           "a message of a stranger, an old life or to another life has an effect");
     for (uint32_t i = 0; i < effects->now_count; i++) {
         judge_not_answered(monitor, &effects->messages_now[i]);
     }

@@ -293,7 +293,7 @@ static void judge_roster(struct monitor *monitor, const struct sent *sent)
                "ROSTER says settled, without a ballot");
         return;
     }
-    // The tick after the event may have ended phase 1.
+    // A later timer of the same tick may have ended phase 1.
     bool is_old = ballot_equal(message->ballot, monitor->view.accepted) &&
                   is_same(&message->config_message.config, &monitor->config);
     bool is_new = ballot_equal(message->ballot, step->view->accepted) &&

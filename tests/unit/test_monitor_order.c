@@ -1,7 +1,6 @@
 /*
- * The monitor where the order of things is what counts: a tick that comes after the event
- * of its step, and messages that overtake each other. Each case is judged twice, as it
- * was and told falsely.
+ * The monitor where the order of things is what counts: a round that ends without a tick, and
+ * messages that overtake each other. Each case is judged twice, as it was and told falsely.
  */
 #include "monitor/monitor.h"
 
@@ -80,7 +79,7 @@ static void expect_rule(const struct under_test *test, enum monitor_rule rule)
 }
 
 /*
- * ---- a round that ends after the event of its step
+ * ---- the end of a round
  */
 
 static void draw_a_larger_ballot(struct told *step)
@@ -90,164 +89,37 @@ static void draw_a_larger_ballot(struct told *step)
     step->effects.persist.promised.round++;
 }
 
-/* A node alone: each round ends in the step of a read. */
+static void without_a_tick(struct told *step)
+{
+    step->event.type = PAXOS_EVENT_CONNECTED;
+}
+
 static void take_over_alone(struct under_test *test, void (*falsify)(struct told *step))
 {
     make(test, 1);
     paxos_rig_start(&test->rig);
-    struct paxos_event read = {.type = PAXOS_EVENT_READ};
     for (int round = 0; round < 2; round++) {
         assert_int_equal(test->rig.view.role, PAXOS_FOLLOWER);
         test->rig.now_ms = test->rig.view.next_tick_ms;
         test->falsify = round == 1 ? falsify : NULL;
-        paxos_rig_step(&test->rig, &read);
+        paxos_rig_tick(&test->rig);
     }
     assert_int_equal(test->rig.view.role, PAXOS_PREPARING);
 }
 
-static void a_node_alone_takes_over_in_the_step_of_any_event(void **state)
+static void a_node_alone_takes_over_only_in_a_tick(void **state)
 {
     (void)state;
     struct under_test test;
     take_over_alone(&test, NULL);
     expect_nothing(&test);
     end(&test);
+    take_over_alone(&test, without_a_tick);
+    expect_rule(&test, RULE_E4);
+    end(&test);
     take_over_alone(&test, draw_a_larger_ballot);
     expect_rule(&test, RULE_E4);
     end(&test);
-}
-
-/* Both peers have promised more and are not happy with it. */
-static void answer_round(struct under_test *test, uint64_t round)
-{
-    for (uint32_t seat = 1; seat < 3; seat++) {
-        struct paxos_message reply =
-            paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, &test->rig);
-        reply.heartbeat_reply.round = round;
-        reply.heartbeat_reply.my_ballot = paxos_rig_ballot(0, seat);
-        reply.heartbeat_reply.promised = paxos_rig_ballot(90, 2);
-        paxos_rig_receive(&test->rig, &reply);
-    }
-}
-
-static uint64_t round_of(const struct under_test *test)
-{
-    const struct paxos_message *asked =
-        paxos_rig_sent_now(&test->rig, PAXOS_HEARTBEAT, 1);
-    return asked != NULL ? asked->heartbeat.round : 0;
-}
-
-/* A leader, one round's end before it takes over anew; slot 1 lacks seat 1's vote. */
-static void lead_unhappily(struct under_test *test)
-{
-    make(test, 3);
-    struct paxos_rig *rig = &test->rig;
-    paxos_rig_start(rig);
-    paxos_rig_open_gate(rig);
-    paxos_rig_lead(rig);
-    struct paxos_event propose = {.type = PAXOS_EVENT_PROPOSE,
-                                  .entry = paxos_rig_entry(0, 1),
-                                  .waiting_members = 2};
-    paxos_rig_step(rig, &propose);
-    assert_int_equal(rig->effects.proposed_slot, 1);
-    paxos_rig_persisted(rig);
-    struct paxos_event tick = {.type = PAXOS_EVENT_TICK};
-    do {
-        rig->now_ms = rig->view.next_tick_ms;
-        paxos_rig_step(rig, &tick);
-    } while (round_of(test) == 0);
-    answer_round(test, round_of(test)); // nobody has answered the round before
-    assert_int_equal(rig->view.role, PAXOS_LEADER);
-    expect_nothing(test);
-}
-
-/* The message comes when the round ends, and both are judged as one step. */
-static void receive_at_the_end(struct under_test *test,
-                               struct paxos_message *message,
-                               void (*falsify)(struct told *step))
-{
-    struct paxos_rig *rig = &test->rig;
-    struct paxos_ballot before = rig->view.promised;
-    message->ballot = before;
-    rig->now_ms += 2 * rig->settings.heartbeat_ms;
-    test->falsify = falsify;
-    paxos_rig_receive(rig, message);
-    assert_int_equal(rig->view.role, PAXOS_PREPARING);
-    assert_int_equal(rig->view.promised.round, 91);
-}
-
-static struct paxos_message *find(struct told *step, uint32_t type)
-{
-    uint32_t at = 0;
-    while (at < step->effects.now_count && step->effects.messages_now[at].type != type) {
-        at++;
-    }
-    assert_true(at < step->effects.now_count);
-    return &step->effects.messages_now[at];
-}
-
-static void say_it_last(struct told *step, uint32_t type)
-{
-    struct paxos_message *message = find(step, type);
-    struct paxos_message *last = &step->effects.messages_now[step->effects.now_count - 1];
-    assert_int_equal(last->type, PAXOS_HEARTBEAT);
-    struct paxos_message swapped = *last;
-    *last = *message;
-    *message = swapped;
-}
-
-static void accept_of_the_new_ballot(struct told *step)
-{
-    find(step, PAXOS_ACCEPT)->ballot = step->view.promised;
-}
-
-static void accept_to_a_stranger(struct told *step)
-{
-    find(step, PAXOS_ACCEPT)->to = 2;
-    find(step, PAXOS_ACCEPT)->to_incarnation = paxos_rig_incarnation(2);
-}
-
-static void a_leader_may_send_accepts_and_then_take_over(void **state)
-{
-    (void)state;
-    void (*const falsehoods[])(struct told *step) = {NULL, accept_of_the_new_ballot,
-                                                     accept_to_a_stranger};
-    for (size_t i = 0; i < sizeof falsehoods / sizeof falsehoods[0]; i++) {
-        struct under_test test;
-        lead_unhappily(&test);
-        struct paxos_message vote = paxos_rig_accepted_from(&test.rig, 1, 1);
-        receive_at_the_end(&test, &vote, falsehoods[i]);
-        assert_int_equal(test.rig.view.decided, 1);
-        if (falsehoods[i] == NULL) {
-            expect_nothing(&test);
-        } else {
-            expect_rule(&test, RULE_A1);
-        }
-        end(&test);
-    }
-}
-
-static void prepare_afterwards(struct told *step)
-{
-    say_it_last(step, PAXOS_PREPARE);
-}
-
-static void a_leader_may_repeat_prepare_and_then_take_over(void **state)
-{
-    (void)state;
-    for (int is_false = 0; is_false < 2; is_false++) {
-        struct under_test test;
-        lead_unhappily(&test);
-        struct paxos_message message =
-            paxos_rig_message(PAXOS_PREPARE_REQUEST, 1, &test.rig);
-        receive_at_the_end(&test, &message, is_false ? prepare_afterwards : NULL);
-        if (is_false) {
-            expect_rule(&test, RULE_D3);
-        } else {
-            expect_nothing(&test);
-        }
-        end(&test);
-    }
 }
 
 /*
@@ -445,9 +317,7 @@ static void a_round_without_heartbeats_counts_for_the_grace_of_a_promise(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_alone_takes_over_in_the_step_of_any_event),
-        cmocka_unit_test(a_leader_may_send_accepts_and_then_take_over),
-        cmocka_unit_test(a_leader_may_repeat_prepare_and_then_take_over),
+        cmocka_unit_test(a_node_alone_takes_over_only_in_a_tick),
         cmocka_unit_test(a_stream_may_rest_on_the_promise_that_came_first),
         cmocka_unit_test(a_stream_need_not_connect_to_a_promise_below_memory),
         cmocka_unit_test(late_syncs_do_not_end_a_stream),

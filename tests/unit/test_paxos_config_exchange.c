@@ -140,6 +140,8 @@ static void an_empty_directory_takes_only_a_settled_admission(void **state)
     message.config_message.is_settled = 0;
     assert_int_equal(hear(&rig, message), 0); // it only applies
     assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_NONE);
+    assert_true(rig.view.next_tick_ms <= rig.now_ms);
+    paxos_rig_tick(&rig);
     assert_non_null(paxos_rig_sent_now(&rig, PAXOS_CONFIG, 1));
     paxos_rig_must_ignore(&rig, &message);
     assert_int_equal(hear(&rig, settled(&rig, LATER + 1, "-vv", GENERATION)), 0);

@@ -1,6 +1,7 @@
 /*
  * Ballot leader election (E0-E8): who is happy, who takes over, who hands over.
  */
+#include "engine/paxos/state.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>
@@ -112,7 +113,7 @@ static void node_takes_over_when_a_quorum_is_unhappy(void **state)
     paxos_rig_fini(&rig);
 }
 
-static void fetch_is_not_served_in_the_step_that_takes_over(void **state)
+static void only_a_tick_takes_over(void **state)
 {
     (void)state;
     struct paxos_rig rig;
@@ -127,11 +128,30 @@ static void fetch_is_not_served_in_the_step_that_takes_over(void **state)
         if (round != 0) {
             answer_round(&rig, round, answers);
         }
-        rig.now_ms = rig.view.next_tick_ms; // so the step of the Fetch ticks too
+        rig.now_ms = rig.view.next_tick_ms;
         paxos_rig_receive(&rig, &fetch);
-        assert_int_equal(rig.effects.serve.wanted, rig.view.role != PAXOS_PREPARING);
+        assert_true(rig.effects.serve.wanted);
+        assert_int_equal(rig.view.role, PAXOS_FOLLOWER);
+        paxos_rig_tick(&rig);
     }
     assert_int_equal(rig.view.role, PAXOS_PREPARING);
+    paxos_rig_fini(&rig);
+}
+
+static void no_timer_starves_among_other_events(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    (void)paxos_rig_make_follower(&rig, 4);
+    for (int i = 0; i < 300; i++) {
+        rig.now_ms++;
+        paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_READ});
+        if (rig.view.next_tick_ms <= rig.now_ms) {
+            paxos_rig_tick(&rig);
+        }
+        assert_true(rig.core->next_resend_ms > rig.now_ms);
+        assert_true(rig.core->exchange.next_ms > rig.now_ms);
+    }
     paxos_rig_fini(&rig);
 }
 
@@ -632,7 +652,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leader_is_happy_while_a_quorum_stands_under_its_ballot),
         cmocka_unit_test(node_takes_over_when_a_quorum_is_unhappy),
-        cmocka_unit_test(fetch_is_not_served_in_the_step_that_takes_over),
+        cmocka_unit_test(only_a_tick_takes_over),
+        cmocka_unit_test(no_timer_starves_among_other_events),
         cmocka_unit_test(node_does_not_take_over_alone),
         cmocka_unit_test(gated_voters_do_not_make_a_quorum),
         cmocka_unit_test(one_happy_voter_holds_everybody_back),

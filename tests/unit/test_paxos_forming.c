@@ -310,6 +310,8 @@ static void a_new_connection_brings_the_next_hello_forward(void **state)
     paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK});
     assert_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, 1));
     paxos_rig_step(&rig, &(struct paxos_event){.type = PAXOS_EVENT_CONNECTED});
+    assert_true(rig.view.next_tick_ms <= rig.now_ms);
+    paxos_rig_tick(&rig);
     assert_non_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, 1));
     assert_non_null(paxos_rig_sent_now(&rig, PAXOS_HELLO, 2));
     assert_int_equal(rig.view.last_token, 0); // a hint founds nothing

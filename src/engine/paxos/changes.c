@@ -44,8 +44,7 @@ static bool may_change(const struct paxos_core *core)
 {
     return changes_is_settled(core) && core->proposer.handover_target == NO_MEMBER &&
            !core->election.is_resigning && core->election.is_happy &&
-           core->now_ms >= core->exchange.change_again_ms &&
-           core->effects->persist.kind == PAXOS_PERSIST_NONE;
+           core->now_ms >= core->exchange.change_again_ms;
 }
 
 /*

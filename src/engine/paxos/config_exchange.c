@@ -76,8 +76,7 @@ static bool was_only_voter(const struct paxos_core *core)
 static void maybe_go_alone(struct paxos_core *core)
 {
     if (core->config.is_joining == 0 || !was_only_voter(core) ||
-        core->exchange.is_called || core->now_ms < core->started_ms + MEMBER_SILENT_MS ||
-        core->effects->persist.kind != PAXOS_PERSIST_NONE) {
+        core->exchange.is_called || core->now_ms < core->started_ms + MEMBER_SILENT_MS) {
         return;
     }
     uint32_t own = core->settings.member_index;

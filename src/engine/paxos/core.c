@@ -405,6 +405,7 @@ static void receive_message(struct paxos_core *core, const struct paxos_message 
     }
 }
 
+/* Timers run in no other step, so they cannot outdate the effects of an event (T7). */
 static void receive_tick(struct paxos_core *core)
 {
     if (core->now_ms >= core->next_hello_ms) {
@@ -413,7 +414,9 @@ static void receive_tick(struct paxos_core *core)
     if (core->now_ms >= core->exchange.next_ms) {
         config_exchange_tick(core);
     }
-    if (core->role == PAXOS_FORMING) {
+    // A step has one record. After a new Config, the other timers stay due for the next tick.
+    if (core->role == PAXOS_FORMING ||
+        core->effects->persist.kind != PAXOS_PERSIST_NONE) {
         return;
     }
     if (core->now_ms >= core->election.round_end_ms) {
@@ -448,6 +451,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
     }
     switch ((enum paxos_event_type)event->type) {
     case PAXOS_EVENT_TICK:
+        receive_tick(core);
         break;
     case PAXOS_EVENT_MESSAGE:
         receive_message(core, event->message);
@@ -574,15 +578,9 @@ void paxos_step(struct paxos_core *core,
     core->started_ms = core->started_ms != 0 ? core->started_ms : core->now_ms;
     if (core->halt == PAXOS_HALT_NONE) {
         receive_event(core, event);
-        receive_tick(core);
         leader_pump(core);
         reads_pump(core);
         adoption_maybe_end(core);
-    }
-    // The tick after a Fetch may have taken over. That ballot then has no promise any more (A8).
-    if (!ballot_is_none(effects->serve.ballot) &&
-        !ballot_equal(effects->serve.ballot, core->promised)) {
-        effects->serve = (struct paxos_serve){0};
     }
     offer_tell_pull(core);
     effects->after_sync_token = core->last_token;

@@ -434,8 +434,7 @@ void election_tick(struct paxos_core *core)
     }
     bool is_due = core->role >= PAXOS_FOLLOWER && should_take_over(core);
     election->due_rounds = is_due ? election->due_rounds + 1 : 0;
-    if (is_due && !should_stand_aside(core) &&
-        core->effects->persist.kind == PAXOS_PERSIST_NONE) {
+    if (is_due && !should_stand_aside(core)) {
         proposer_take_over(core);
     }
     fetch_tick(core);

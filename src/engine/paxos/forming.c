@@ -113,8 +113,7 @@ static void send_form(struct paxos_core *core)
 
 static bool leads_forming(const struct paxos_core *core)
 {
-    bool is_quiet = core->config_token <= core->durable_token &&
-                    core->effects->persist.kind == PAXOS_PERSIST_NONE;
+    bool is_quiet = core->config_token <= core->durable_token;
     return core->settings.member_index == 0 && !core->is_start_durable && is_quiet &&
            core->config.is_joining == 0;
 }

@@ -234,8 +234,7 @@ void leader_receive_handover(struct paxos_core *core, const struct paxos_message
                       ballot_equal(message->ballot, core->promised) &&
                       core_member_of(core, message->ballot) == message->from &&
                       message->handover.target == core->settings.member_index;
-    if (is_leaders && election_is_eligible(core) &&
-        core->effects->persist.kind == PAXOS_PERSIST_NONE) {
+    if (is_leaders && election_is_eligible(core)) {
         proposer_take_over(core);
     }
 }

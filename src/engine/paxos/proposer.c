@@ -349,8 +349,7 @@ static void maybe_choose(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
     if (core->role != PAXOS_PREPARING || proposer->phase != PHASE_COLLECT ||
-        !proposer->own_promise_durable ||
-        core->effects->persist.kind != PAXOS_PERSIST_NONE) {
+        !proposer->own_promise_durable) {
         return;
     }
     struct paxos_ballot best = choose_best(core);

@@ -432,7 +432,7 @@ void repair_receive_entries(struct paxos_core *core, const struct paxos_message 
     // A node with lost slots never leads (E5), and writes only after its startup check (G2).
     CHECK(repair->is_active);
     CHECK(core->role == PAXOS_FOLLOWER);
-    if (core->effects->persist.kind != PAXOS_PERSIST_NONE || log->from > repair->last) {
+    if (log->from > repair->last) {
         return;
     }
     if (message->entry_count == 0) {

@@ -210,7 +210,7 @@ void sync_receive_entries(struct paxos_core *core, const struct paxos_message *m
                      message->entry_count > 0 &&
                      message->log.from == staging_end(staging) &&
                      digest_equal(message->log.from_chain, staging_chain(staging));
-    if (is_wanted && core->effects->persist.kind == PAXOS_PERSIST_NONE) {
+    if (is_wanted) {
         stage_entries(core, message, 0);
     }
 }

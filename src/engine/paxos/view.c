@@ -29,8 +29,15 @@ static bool is_quorum_heard(const struct paxos_core *core)
 
 static uint64_t next_tick_ms(const struct paxos_core *core)
 {
+    // Resend timers wake no idle node, whose rounds end often enough. They ask for a tick once an
+    // event has found them due (T7).
+    bool is_forming = core->role == PAXOS_FORMING;
+    if (core->now_ms >= core->exchange.next_ms ||
+        (!is_forming && core->now_ms >= core->next_resend_ms)) {
+        return core->now_ms;
+    }
     uint64_t next = core->next_hello_ms;
-    if (core->role == PAXOS_FORMING) {
+    if (is_forming) {
         return next;
     }
     for (uint32_t member = 0; member < core->index_count; member++) {
@@ -39,8 +46,6 @@ static uint64_t next_tick_ms(const struct paxos_core *core)
     }
     uint64_t reads_ms = reads_next_ms(core);
     next = reads_ms < next ? reads_ms : next;
-    // Resend timers need no tick of their own: they are checked with each event, and rounds end
-    // often enough.
     return core->election.round_end_ms < next ? core->election.round_end_ms : next;
 }
 
