@@ -13,7 +13,7 @@ for try in $tries; do
     config copy-2.cfg 0 1 5
     for i in 0 1 2; do run $((3 + i)) copy-$i.cfg copies; done
     for i in 3 4 5; do
-        until_true 5 grep -q event=peer_connected "$work/node-$i.log" # unless it refuses
+        holds_within 5 grep -q event=peer_connected "$work/node-$i.log" # unless it refuses
         never_lies 1 0 1 2
         put_acknowledged $((i % 3)) "meanwhile-$i" "$i"
     done

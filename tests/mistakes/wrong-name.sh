@@ -11,7 +11,7 @@ for try in $tries; do
     put_acknowledged 0 order paid
     config stray.cfg 0 1 5
     run 5 stray.cfg stray
-    until_true 2 has_ended 5
+    holds_within 2 has_ended 5
     kill_nine 5
     until_true 10 all_hear_each_other
     is "the three hear each other" 0 $?

@@ -9,7 +9,6 @@ until_true 20 all_ready
 python3 "$here/load.py" write "$work/acks" 240 8 "${ports[@]}" >"$work/load.out" 2>&1 &
 helpers+=($!)
 load=$!
-pause() { until_true "$1" false; }
 acknowledged() { grep -vc '^!' "$work/acks"; }
 has_reached() { [ "$(acknowledged)" -ge "$1" ]; }
 writes_go_on() {
@@ -20,18 +19,18 @@ writes_go_on 'at first'
 leader=$(find_leader)
 like "there is a leader" '^[0-2]$' "$leader"
 kill_nine "$leader"
-pause 1
+nap 1
 for i in 0 1 2; do [ -z "${pids[$i]}" ] && start "$i"; done
 writes_go_on 'after the kill of one'
 leader=$(find_leader)
 like "there is a leader again" '^[0-2]$' "$leader"
 kill_nine "$leader"
 kill_nine $(((leader + 1) % 3))
-pause 1
+nap 1
 for i in 0 1 2; do [ -z "${pids[$i]}" ] && start "$i"; done
 writes_go_on 'after the kill of two'
 for i in 0 1 2; do kill_nine "$i"; done
-pause 1
+nap 1
 start_all
 writes_go_on 'after the kill of all'
 kill "$load"

@@ -28,7 +28,7 @@ meet() { # ADDRESS: two nodes there; the second is late
     limit_time_wait 64 # a brief connection to itself must leave a trace
     run "$ip" 0
     # What would be a connection to itself is one within 3 s (some 15 attempts from 4 ports).
-    until_true 3 is_self_connected "$ip:33332"
+    holds_within 3 is_self_connected "$ip:33332"
     is "$ip: a node does not meet itself at the port of an absent peer" 1 $?
     run "$ip" 1
     until_true 10 grep -q "HTTP on http://$ip:3001" "$work/node-1.log"

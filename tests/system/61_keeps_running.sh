@@ -51,9 +51,10 @@ os.close(writer)
 print(node.pid, flush=True)
 while not os.path.exists(go_on) and node.poll() is None:
     time.sleep(0.05)
-with open(said, "wb") as file, open(reader, "rb") as pipe:
+with open(said, "wb", buffering=0) as file, open(reader, "rb") as pipe:
     if node.poll() is None:
-        file.write(pipe.read())
+        while lines := pipe.read1():
+            file.write(lines)
 sys.exit(node.wait())
 PY
 unread() { # GO_ON: a node whose stderr is read once that file is there

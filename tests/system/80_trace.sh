@@ -20,13 +20,12 @@ read_all() { # on every node, linearizable
     local i
     for i in 0 1 2; do get_until "$i" "$1" >/dev/null; done
 }
-pause() { until_true "$1" false; }
-pause 1
+nap 1
 read_all before
 leader=$(find_leader)
 like "there is a leader" '^[0-2]$' "$leader"
 kill_nine "$leader"
-pause 1
+nap 1
 until_true 10 leader_index >/dev/null
 is "another leads" 0 $?
 read_all between

@@ -33,7 +33,7 @@ answers 'an owner that is not there is 3' 3 '' put web/h2 x --owner hosts/h2
 answers 'keep and prev' 0 10.0.0.1 put web/h1 10.0.0.2 --keep --prev
 answers 'the owner takes it along' 0 deleted del hosts/h1
 answers '... as it was kept' 1 '' get web/h1
-(is_there go || until_true 5 is_there go; "$consens" put late v >"$work/late") &
+(until_true 30 is_there go; "$consens" put late v >"$work/late") &
 "$consens" put go 1 >"$work/out"
 answers 'get waits for a key' 0 v get late --wait 10s
 wait $!

@@ -60,6 +60,11 @@ finish() {
     # The first process of a pid namespace inherits the orphans, and bash's `wait` may wait for them.
     [ $$ != 1 ] || kill -KILL -1 2>/dev/null
     wait 2>/dev/null
+    if [ -e "$noted_failures" ]; then
+        awk '!seen[$0]++' "$noted_failures"
+        failed=$((failed + $(sort -u "$noted_failures" | wc -l)))
+        rm "$noted_failures"
+    fi
     # Nodes may be built with sanitizers (CONSENS=build/asan/consens): a report is a failure even
     # where the cluster went on without its node.
     if grep -qE 'ERROR: [A-Za-z]*Sanitizer|runtime error: |WARNING: ThreadSanitizer' \
@@ -88,10 +93,15 @@ trap 'finish; exit $?' EXIT
 # `timeout` sends its signal twice, and the second must not cut the clean-up short.
 trap 'trap "" HUP INT TERM; is "the script runs to its end" "" "a signal"; exit 1' HUP INT TERM
 
+# note_failure TEXT: fails the test at its end, also from a subshell or with the output redirected.
+note_failure() { echo "FAIL ${BASH_SOURCE[-1]}:${BASH_LINENO[-2]}: ${1//$'\n'/ }" >>"$noted_failures"; }
+noted_failures=$work.failures # beside $work, which some scripts empty
+
 # count_failure TEXT: names the line of the script, also if a function made the check.
 count_failure() {
     failed=$((failed + 1))
     echo "FAIL ${BASH_SOURCE[-1]}:${BASH_LINENO[-2]}: $1"
+    [ "$BASHPID" = $$ ] || note_failure "$1" # the count of a subshell is lost
 }
 
 # is WHAT EXPECTED GOT: one check.
@@ -134,14 +144,22 @@ nap() {
     read -rN 2 -t "$1" _ 3<<<'' <>/dev/fd/3 || [ $? -gt 128 ] || sleep "$1" # before 5.1 that is a file
 }
 
-# until_true SECONDS COMMAND...: waits for a condition, never longer.
-until_true() {
+# holds_within SECONDS COMMAND...: asks whether a condition comes true in that time. Use it only where
+# "no" is a right answer too.
+holds_within() {
     local deadline_us=$((${EPOCHREALTIME//[^0-9]/} + $1 * 1000000))
     shift
     until "$@"; do
         [ "${EPOCHREALTIME//[^0-9]/}" -ge $deadline_us ] && return 1
         nap 0.05
     done
+}
+
+# until_true SECONDS COMMAND...: waits for a condition. If the time runs out, it returns 1 and the test fails.
+until_true() {
+    holds_within "$@" && return
+    note_failure "not within $1 s: ${*:2}"
+    return 1
 }
 
 # free_ports N [STEP]: sets ports[] so that each port, +10000 and +20000 are free on loopback, and
@@ -232,8 +250,9 @@ body_of() { # node, path: the body of poll_node's response
     printf %s "${response#*$'\r\n\r\n'}"
 }
 
-# field_of JSON NAME: the field as Python prints it, or `?`. Numbers and plain strings before the
-# first nested object need no Python.
+# field_of JSON NAME: the field as Python prints it. It prints `?` for an error or for no JSON at all. A field
+# that any other object lacks fails the test, unless it is an optional one of the status. Numbers and plain
+# strings before the first nested object need no Python.
 field_of() {
     local scalar="[{,]\"$2\":(([0-9]+)|\"([^\"\\]*)\")[,}]"
     if [[ $1 != '{'*'}'* ]]; then
@@ -243,10 +262,16 @@ field_of() {
     else
         /usr/bin/python3 -S -c '
 import json, sys
+name, openapi = sys.argv[1:]
 try:
-    print(json.load(sys.stdin)[sys.argv[1]])
-except Exception:
-    print("?")' "$2" <<<"$1"
+    fields = json.load(sys.stdin)
+except ValueError:
+    fields = {"error": "cut short"}
+print(fields.get(name, "?"))
+if name not in fields and "error" not in fields:
+    with open(openapi) as file:
+        sys.exit("health" not in fields or name not in json.load(file)["components"]["schemas"]["Status"]["properties"])
+' "$2" "$here/../../src/front/rest/openapi.json" <<<"$1" || note_failure "no field $2 in ${1:0:200}"
     fi
 }
 

@@ -28,12 +28,11 @@ reads() { # while the load runs: reads of all kinds from all nodes, status, refu
 }
 reads &
 helpers+=($!)
-pause() { until_true "$1" false; }
 pause 2
 leader=$(find_leader)
 like "there is a leader" '^[0-2]$' "$leader"
 kill_nine "$leader"
-pause 1
+nap 1
 start "$leader"
 wait "$load"
 tail -n 1 "$work/load.out"

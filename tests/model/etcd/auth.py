@@ -62,7 +62,7 @@ class Watch:
         self.requests.put(pb.WatchRequest(create_request=request))
         self.stream = server.stream("Watch/Watch", iter(self.requests.get, None), pb.WatchResponse.FromString, token=token)
         threading.Thread(target=self.read, daemon=True).start()
-        self.wait_until(lambda: self.created)
+        assert self.wait_until(lambda: self.created), f"Watch {request} gets no response"
 
     def read(self):
         try:
@@ -79,7 +79,7 @@ class Watch:
 
     def wait_until(self, holds):
         with self.changed:
-            self.changed.wait_for(lambda: self.ending or holds(), TIMEOUT_S)
+            return self.changed.wait_for(lambda: self.ending or holds(), TIMEOUT_S)
 
     def close(self):
         self.requests.put(None)
@@ -168,7 +168,8 @@ class Trial:
 
     def compare_events(self):
         known = self.everything.events
-        self.everything.wait_until(lambda: self.revision == 1 or known and known[-1].kv.mod_revision >= self.revision)
+        if not self.everything.wait_until(lambda: self.revision == 1 or known and known[-1].kv.mod_revision >= self.revision):
+            raise Difference(f"The watch of all keys does not reach revision {self.revision}")
         for watch, login in self.watches:
             first = watch.created.header.revision + 1
             expected = [event for event in known if event.kv.mod_revision >= first and covers(watch.request, event.kv.key)]

@@ -45,9 +45,9 @@ gives 0 'needs --partial|partial.* 400' web pay -XPATCH "$(url 1)/-/tokens/pay/c
 gives 0 'ok +200' web pay -XPOST "$(url 2)/-/tokens/pay/ci/confirm"
 gives 6 'a prefix limits this' as pay undo 1
 
-timeout 30 "$consens" watch pay/app/ --endpoints "$(url 1)" --token-file ci >watched 2>&1 &
+timeout 30 "$consens" watch pay/app/ --since 0 --endpoints "$(url 1)" --token-file ci >watched 2>&1 &
 watcher=$!
-web ci -N -m 30 "$(url 2)/pay/app/?watch" >streamed &
+web ci -N -m 30 "$(url 2)/pay/app/?watch&since=0" >streamed &
 streamer=$!
 has_begun() { grep -qs pay/app/k watched && grep -qs pay/app/k streamed; }
 until_true 10 has_begun

@@ -53,7 +53,7 @@ lose() { local i; end "$@" && for i; do rm -r "$(directory "$i")"; done; }
 move_aside() { local i; end "$@" && for i; do [ ! -e "$(directory "$i")" ] || mv "$(directory "$i")" "$(mktemp -d aside.XXXX)"; done; }
 has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; }
 
-await() { until_true 60 "$@" || is "$*" 'within a minute' never; }
+await() { until_true 60 "$@"; }
 ready() { local i; for i; do await is_ready "$i"; done; }
 cluster() { list "$@" && begin "$@" && ready "$@" && ack "$1" "first-$1" && has_all "$@" && await_disks "$@"; } # NODE...
 

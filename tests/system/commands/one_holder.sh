@@ -44,7 +44,7 @@ etcd_lock a 2 >second &
 second=$!
 helpers+=("$second")
 until_true 20 exists a/2
-is 'a waiter does not start' 1 "$(until_true 3 test -e a.started; echo $?)"
+is 'a waiter does not start' 1 "$(holds_within 3 test -e a.started; echo $?)"
 v3 lease/revoke '{"ID": 1}' >out
 has_started a
 is 'it keeps its place for longer than its TTL, and a later etcd client waits' '0 ' "$? $(cat second)"

@@ -82,7 +82,7 @@ class SlowRange:
         server.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
         for ends in (client, server), (server, client):
             threading.Thread(target=self.relay, args=ends, daemon=True).start()
-        self.has_stalled.wait(PATIENCE_S)
+        assert self.has_stalled.wait(PATIENCE_S), "the call never stalled"
 
     def relay(self, source, target):
         passed = 0

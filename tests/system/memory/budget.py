@@ -128,9 +128,10 @@ def written_messages():
 
 def until(condition):
     deadline = time.monotonic() + PATIENCE_S
-    while not condition() and time.monotonic() < deadline:
+    while not condition():
+        assert time.monotonic() < deadline, "the condition never held"
         time.sleep(0.05)
-    return condition()
+    return True
 
 
 def is_calm():

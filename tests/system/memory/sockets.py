@@ -31,8 +31,7 @@ def check(what, expected, got):
 def until(condition):
     deadline = time.monotonic() + PATIENCE_S
     while not condition():
-        if time.monotonic() > deadline:
-            return False
+        assert time.monotonic() < deadline, "the condition never held"
         time.sleep(0.05)
     return True
 

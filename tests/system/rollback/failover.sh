@@ -27,7 +27,7 @@ after_failover() { # ARGUMENT...: prints the exit code and the output
     kill -STOP "${pids[1]}" "${pids[2]}"
     "$consens" "$@" --endpoints "$(url 0)" --timeout 30s &>out &
     command=$!
-    until_true 30 knows_peer || echo 'the command has found no peer'
+    until_true 30 knows_peer
     kill -CONT "${pids[1]}" "${pids[2]}"
     wait "$command"
     echo "$? $(paste -sd ' ' out)"

@@ -72,6 +72,7 @@ serve 3 CONSENS_NODE=extra "CONSENS_HTTP=127.0.0.1:${ports[3]}" CONSENS_REPLICA=
     "CONSENS_PEER_ADVERTISE=tcp://127.0.0.1:$((ports[3] + 10000))"
 until_true 30 has_members 1 replica
 is 'a node that is not listed joins, although its name sorts first' 0 $?
+for i in 3 0; do until_true 30 "$consens" ready --endpoints "https://127.0.0.1:${ports[i]}" 2>/dev/null; done # a join ends with an election
 
 # ---- ready, other nodes and hung nodes
 like 'another node at the address does not count' 'named n1, not x.* \(1\)' \

@@ -53,7 +53,7 @@ both_served() {
     run_as consens 2 --force-new-cluster
     tells '... and the third names both sides' 2 'has served, and has revision 3; m0 has revision 3.*Either side.*undo the migration here'
     tells '... as they do' 0 'Either side may be newer.*follow their logs'
-    until_true 4 says 2 event=recovery_begins # it would after 3 s
+    holds_within 4 says 2 event=recovery_begins # it would after 3 s
     is '... and the flag waits' 1 $?
     stop 2 && undo 2 && run_as consens 2
     has "... and the undo keeps etcd's write" 2 etcd

@@ -75,7 +75,7 @@ head -c 1000000 /dev/zero >value
 has_dropped_log() {
     code -XPUT "$(url 0)/large?timeout=[10001-10020]ms" --data-binary @value >out
     code "$(url 0)/-/snapshot" >out && code "$(url 1)/-/snapshot" >out
-    [ "$(field 0 log_first_slot)" -gt 20 ] && [ "$(field 1 log_first_slot)" -gt 20 ]
+    for i in 0 1; do [ "$(body_of $i /-/status | jq .disk.log_first_slot)" -gt 20 ] || return; done
 }
 until_true 60 has_dropped_log
 start 2 && until_true 30 all_ready

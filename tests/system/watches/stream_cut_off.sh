@@ -15,7 +15,7 @@ watch() {
         curl -sN -m 60 "$(url 0)/cfg/?watch$2" "${@:3}" >"$work/$1"
         result=$?
         hears "$1" '"sync"' && exit $result
-        until_true 1 is_ready 0
+        holds_within 1 is_ready 0
     done &
     helpers+=($!)
 }
