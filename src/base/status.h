@@ -75,7 +75,9 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
     X(CS_QUOTA_EXCEEDED, "quota_exceeded", 507, NO, true,                           \
       "this write would exceed the quota of this user, which it shares with its "   \
       "parent or children, and was not applied. Delete keys, or ask an "            \
-      "administrator for a larger quota")
+      "administrator for a larger quota")                                           \
+    X(CS_LOCKED, "locked", 409, NO, false,                                          \
+      "the write would change or end a held lock, and lacks its fencing token")
 // clang-format on
 
 enum cs_status {

@@ -41,6 +41,7 @@ static const enum cs_status STATUSES[] = {
     [CONSENS_CHANGE_REFUSED] = CS_CHANGE_REFUSED,
     [CONSENS_NOT_UNDOABLE] = CS_NOT_UNDOABLE,
     [CONSENS_QUOTA_EXCEEDED] = CS_QUOTA_EXCEEDED,
+    [CONSENS_LOCKED] = CS_LOCKED,
 };
 
 enum { CODE_COUNT = sizeof STATUSES / sizeof *STATUSES };
@@ -268,7 +269,6 @@ static struct consens_answer answer_of(const struct response *response)
         .has_count = result->has_count,
         .count = result->count,
         .current_revision = response->current_revision,
-        .grace_ms = response->grace_ms,
         .time_s = response->time_s,
         .oldest_revision = response->oldest_revision,
         .lease = result->lease,

@@ -44,9 +44,7 @@ struct locking {
     enum watch_event event; // the watch gets it at once; with CHANGES the key is deleted
     bool is_gone_at_release;
     bool is_interrupted; // a SIGTERM comes in place of the grant
-    uint32_t withdrawals;
     uint32_t deletes;
-    uint64_t grace_ms;
     uint64_t rival_created; // of an etcd client's key; 0: there is none
     uint64_t touched_ms;    // when the last touch was answered, or the lock was given
 };
@@ -106,17 +104,22 @@ static void list_contenders(struct locking *locking, const struct fake_call *cal
     const struct response reply = {.result.has_value = true,
                                    .result.value = view_of_buffer(&items),
                                    .revision = CREATED,
-                                   .grace_ms = locking->grace_ms,
                                    .is_list = true,
                                    .list_count = 1 + (locking->rival_created != 0)};
     fake_node_answer(&locking->node, call, &reply);
     buffer_fini(&items);
 }
 
+static bool contains(const struct fake_call *call, const char *text)
+{
+    return memmem(call->bytes.data, call->bytes.bytes, text, strlen(text)) != NULL;
+}
+
+/* Also tells a withdrawal the fencing token. */
 static void grant(struct locking *locking, const struct fake_call *call)
 {
     struct cs_buffer results = {0};
-    if (locking->is_interrupted) {
+    if (locking->is_interrupted && contains(call, "put")) {
         assert_int_equal(kill(getpid(), SIGTERM), 0);
         return;
     }
@@ -133,23 +136,15 @@ static void grant(struct locking *locking, const struct fake_call *call)
     buffer_fini(&results);
 }
 
-static bool contains(const struct fake_call *call, const char *text)
-{
-    return memmem(call->bytes.data, call->bytes.bytes, text, strlen(text)) != NULL;
-}
-
-/* A release has the fencing token, and a withdrawal the holder's name. */
+/* A release has the fencing token, and the other transactions have the holder's name. */
 static void serve_txn(struct locking *locking, const struct fake_call *call)
 {
     char holder[32];
     (void)snprintf(holder, sizeof holder, ", process %ld", (long)getpid());
-    assert_true(contains(call, "l/" LOCK_MARKER));
     if (!contains(call, "delete")) {
         assert_true(contains(call, holder));
+        assert_int_equal(contains(call, "l/" LOCK_MARKER), contains(call, "put"));
         grant(locking, call);
-    } else if (contains(call, holder)) {
-        locking->withdrawals++;
-        fake_node_say(&locking->node, call, CS_OK);
     } else {
         assert_int_equal(call->request.command.fence_created, CREATED);
         locking->deletes++;
@@ -353,15 +348,7 @@ static void a_grant_that_crosses_a_signal_is_released(void **state)
     (void)hold(&locking, "echo ran");
     assert_int_equal(locking.run.code, 128 + SIGTERM);
     assert_string_equal(locking.run.out, "");
-    assert_true(locking.withdrawals > 0);
-}
-
-static void the_command_starts_after_the_grace_of_the_last_holder(void **state)
-{
-    (void)state;
-    struct locking locking = {.is_long = true, .grace_ms = 1000};
-    assert_true(hold(&locking, "true") >= locking.grace_ms);
-    assert_int_equal(locking.run.code, 0);
+    assert_true(locking.deletes > 0);
 }
 
 static void only_an_earlier_etcd_client_keeps_the_command_from_running(void **state)
@@ -392,7 +379,6 @@ int main(void)
         cmocka_unit_test(a_delete_of_the_key_is_acted_on_at_once),
         cmocka_unit_test(after_a_reset_a_touch_tells_whether_the_lock_is_held),
         cmocka_unit_test(a_loss_that_the_release_finds_is_exit_code_3),
-        cmocka_unit_test(the_command_starts_after_the_grace_of_the_last_holder),
         cmocka_unit_test(only_an_earlier_etcd_client_keeps_the_command_from_running),
         cmocka_unit_test(a_grant_that_crosses_a_signal_is_released),
     };

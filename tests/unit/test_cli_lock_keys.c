@@ -2,9 +2,11 @@
  * paused processes cause (K17). */
 #include "cli/jobs/lock_keys.h"
 
+#include "base/level.h"
 #include "client/request.h"
 #include "engine/kv/kv.h"
 #include "protocol/wire/branches.h"
+#include "protocol/wire/client_response.h"
 #include "protocol/wire/txn.h"
 
 #include <setjmp.h>
@@ -18,11 +20,13 @@ struct world {
     struct kv *kv;
     uint64_t now_ms;
     struct lock_keys keys[PROCESSES];
+    uint64_t found; // the created revision in the first result of the last request
 };
 
 static struct world begin(uint64_t holders_max, const char *value)
 {
     struct world world = {.kv = kv_new(), .now_ms = 1000};
+    kv_raise_level(world.kv, LEVEL_GUARDED_LOCKS);
     for (int i = 0; i < PROCESSES; i++) {
         world.keys[i] = (struct lock_keys){.name = "l",
                                            .ttl_ms = TTL_MS,
@@ -49,6 +53,8 @@ static void pack_for_log(const consens_request_t *txn, struct cs_buffer *out)
     char reason[TXN_REASON_BYTES];
     request_pack_txn(txn, &sent);
     assert_true(txn_unpack(view_of_buffer(&sent), &storage, &branches, reason));
+    const struct condition fence = command_fence(&txn->base.command);
+    branches.fence = fence.key.bytes > 0 ? &fence : nullptr;
     branches_pack(out, &branches);
     buffer_fini(&sent);
 }
@@ -65,6 +71,10 @@ static bool apply(struct world *world, consens_request_t *request)
     }
     kv_apply(world->kv, &command, world->now_ms, &response);
     assert_int_not_equal(response.result.status, CS_MALFORMED);
+    assert_int_not_equal(response.result.status, CS_LOCKED);
+    struct key_result first = {};
+    (void)key_result_take(&response.results, &first);
+    world->found = first.created_revision;
     buffer_fini(&packed);
     consens_request_destroy(&request);
     return response.result.status != CS_PRECONDITION;
@@ -86,6 +96,20 @@ static bool join(struct world *world, int process)
     return apply(world, lock_keys_request_grant(keys));
 }
 
+/* Sends the request with the process's fencing token. False: it holds nothing. */
+static bool apply_as(struct world *world,
+                     int process,
+                     consens_request_t *(*make)(const struct lock_keys *keys))
+{
+    const struct lock_keys *keys = &world->keys[process];
+    if (!apply(world, lock_keys_request_token(keys)) || world->found == 0) {
+        return false;
+    }
+    consens_request_t *request = make(keys);
+    consens_request_set_fence(request, keys->own.data, keys->own.bytes, world->found);
+    return apply(world, request);
+}
+
 static void pass(struct world *world, uint64_t ms)
 {
     world->now_ms += ms;
@@ -98,10 +122,9 @@ static void a_withdrawal_spares_a_leader_with_the_same_value(void **state)
     struct world world = begin(0, "10.0.0.1:80");
     assert_true(apply(&world, lock_keys_request_grant(&world.keys[0])));
     assert_false(apply(&world, lock_keys_request_grant(&world.keys[1])));
-    assert_false(apply(&world, lock_keys_request_withdrawal(&world.keys[1])));
-    assert_true(apply(&world, lock_keys_request_withdrawal(&world.keys[0])));
+    assert_false(apply_as(&world, 1, lock_keys_request_release));
+    assert_true(apply_as(&world, 0, lock_keys_request_release));
     assert_int_equal(created(&world), 0);
-    assert_int_equal(kv_lock_grace_ms(world.kv, world.keys[0].prefix, world.now_ms), 0);
     end(&world);
 }
 
@@ -112,11 +135,10 @@ static void a_withdrawal_frees_only_its_own_seat(void **state)
     assert_true(join(&world, 0));
     assert_true(join(&world, 1));
     assert_false(join(&world, 2));
-    assert_true(apply(&world, lock_keys_request_withdrawal(&world.keys[2])));
+    assert_false(apply_as(&world, 2, lock_keys_request_release));
     assert_false(join(&world, 2));
-    assert_true(apply(&world, lock_keys_request_withdrawal(&world.keys[0])));
+    assert_true(apply_as(&world, 0, lock_keys_request_release));
     assert_true(join(&world, 2));
-    assert_int_equal(kv_lock_grace_ms(world.kv, world.keys[0].prefix, world.now_ms), 0);
     end(&world);
 }
 
@@ -128,11 +150,11 @@ static void the_name_is_held_as_long_as_any_seat(void **state)
     pass(&world, TTL_MS - 1);
     assert_true(join(&world, 1));
     pass(&world, TTL_MS - 1);
-    assert_true(apply(&world, lock_keys_request_renewal(&world.keys[1])));
+    assert_true(apply_as(&world, 1, lock_keys_request_renewal));
     pass(&world, TTL_MS - 1);
     assert_false(apply(&world, lock_keys_request_closing(&world.keys[0])));
     assert_int_equal(created(&world), world.keys[1].opened);
-    assert_true(apply(&world, lock_keys_request_release(&world.keys[1])));
+    assert_true(apply_as(&world, 1, lock_keys_request_release));
     assert_true(apply(&world, lock_keys_request_closing(&world.keys[1])));
     assert_int_equal(created(&world), 0);
     end(&world);
@@ -143,13 +165,24 @@ static void late_requests_of_a_semaphore_leave_the_next_lock_alone(void **state)
     (void)state;
     struct world world = begin(2, NULL);
     assert_true(join(&world, 0));
-    assert_true(apply(&world, lock_keys_request_release(&world.keys[0])));
+    assert_true(apply_as(&world, 0, lock_keys_request_release));
     assert_true(apply(&world, lock_keys_request_closing(&world.keys[0])));
     assert_true(apply(&world, consens_request_put("l", 1, "plain", 5)));
     assert_false(apply(&world, lock_keys_request_grant(&world.keys[0])));
     assert_false(apply(&world, lock_keys_request_renewal(&world.keys[0])));
-    assert_false(apply(&world, lock_keys_request_marker(&world.keys[0])));
     assert_false(apply(&world, lock_keys_request_closing(&world.keys[0])));
+    end(&world);
+}
+
+static void a_seat_makes_a_lock_of_a_name_that_was_a_plain_key(void **state)
+{
+    (void)state;
+    struct world world = begin(2, NULL);
+    struct kv_item marker;
+    assert_true(apply(&world, consens_request_put("l", 1, "up to 2", 7)));
+    assert_true(join(&world, 0));
+    assert_int_equal(kv_get(world.kv, view_of_buffer(&world.keys[0].marker), &marker),
+                     CS_OK);
     end(&world);
 }
 
@@ -160,6 +193,7 @@ int main(void)
         cmocka_unit_test(a_withdrawal_frees_only_its_own_seat),
         cmocka_unit_test(the_name_is_held_as_long_as_any_seat),
         cmocka_unit_test(late_requests_of_a_semaphore_leave_the_next_lock_alone),
+        cmocka_unit_test(a_seat_makes_a_lock_of_a_name_that_was_a_plain_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

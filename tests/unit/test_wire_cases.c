@@ -118,7 +118,7 @@ static void other_bytes_are_refused(void **state)
         {BYTES("\x90"), "too many"},
         {BYTES("\x91\x92\x91\x94\0\1\xc4\1k\0\x90"), "a condition is"},
         {BYTES("\x91\x92\x91\x94\1\0\xc4\1k\0\x90"), "a condition is"},
-        {BYTES("\x91\x92\x91\x94\x09\1\xc4\1k\0\x90"), "a condition is"},
+        {BYTES("\x91\x92\x91\x94\x0a\1\xc4\1k\0\x90"), "a condition is"},
         {BYTES("\x91\x92\x91\x95\7\1\xc4\0\0\xc4\1l\x90"), NULL}, // a range
         {BYTES("\x91\x92\x91\x95\7\1\xc4\1k\0\xc4\0\x90"), "a condition is"},
         {BYTES("\x91\x92\x90\x91\x93\4\xc4\1k\x92\xc4\1l\4"), NULL}, // clear
@@ -135,7 +135,7 @@ static void other_bytes_are_refused(void **state)
         {BYTES("\x91\x92\x90\x91\x92\x06\xc4\1k"), "an operation is"}, // no ttl
         {BYTES("\x91\x92\x90\x91\x93\x02\xc4\0\0"),
          "a key has 1 to 8192 bytes"}, // delete
-        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\x40"), "a flag is unknown"},
+        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\xcc\x80"), "a flag is unknown"},
         {BYTES("\x91\x92\x90\x91\x97\1\xc4\1k\xc4\0\5\xc4\0\0\x92\0\5"), NULL},
         {BYTES("\x91\x92\x90\x91\x97\1\xc4\1k\xc4\0\5\xc4\0\0\x92\0\6"),
          "ttl_left_ms must"},

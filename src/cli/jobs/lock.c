@@ -3,7 +3,6 @@
  * (lock_turn.h), and runs the job if that is due (lock_period.h), while lock_renewal.c keeps the
  * lock.
  */
-#include "protocol/api/lock.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -21,6 +20,7 @@
 enum {
     DEFAULT_TTL_MS = 30 * 1000,
     TTL_MS_MIN = 1000,
+    KILL_MS = 2000,     // from the loss of the lock until its command receives SIGKILL
     GRANTS_MAX = 3,     // if all expire before the command starts, the TTL is too short
     HOLDERS_MAX = 1000, // each is told when another comes or goes
 };
@@ -122,9 +122,6 @@ static int hold(struct lock *lock)
     while (job_is_running(job) && lock->state == HELD) {
         (void)job_wait(job, -1, 0, lock_poll_ms(lock));
         lock_renew(lock);
-        if (!lock_is_over(lock) && atomic_exchange(&lock->needs_survey, false)) {
-            lock_turn_check(lock);
-        }
         bool is_late = job_is_running(job) && clock_boot_ms() >= lock_term_ms(lock);
         if (lock->state == HELD && (is_late || job->is_overdue)) {
             lock->state = UNRENEWED;
@@ -135,7 +132,7 @@ static int hold(struct lock *lock)
     }
     job->awaits_survivors = false;  // waiting protects nobody once the lock is lost
     if (lock->state != UNRENEWED) { // otherwise the subreaper's deadline has passed
-        job_end(job, LOCK_KILL_MS);
+        job_end(job, KILL_MS);
     }
     if (lock->state == DENIED) {
         error_add(&lock->denial, "; terminating the command");
@@ -202,9 +199,7 @@ static int attempt(struct lock *lock, const struct lock_period *period, uint64_t
     if (code == CLI_OK && !lock->job.is_interrupted) {
         lock_period_record(lock, period);
     }
-    bool has_key =
-        lock->created != 0 && (lock->state == HELD || lock->state == DISPLACED);
-    if (has_key && !lock_grant_release(lock)) {
+    if (lock->created != 0 && lock->state == HELD && !lock_grant_release(lock)) {
         code = CLI_CONFLICT;
     }
     lock_grant_leave(lock);

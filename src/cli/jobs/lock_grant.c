@@ -85,12 +85,23 @@ static void clean_up(struct lock *lock, consens_request_t *request)
     consens_future_destroy(&future);
 }
 
-/* Removes the key of this attempt, if it exists. */
+/* Removes the key of an attempt whose outcome is unknown, if it exists. */
 static void withdraw(struct lock *lock)
 {
-    clean_up(lock, lock_keys_request_withdrawal(&lock->keys));
-    lock_keys_name_holder(
-        &lock->keys); // a late withdrawal must not match the next attempt
+    consens_request_t *request = lock_keys_request_token(&lock->keys);
+    consens_request_set_timeout(request, WITHDRAW_MS);
+    consens_future_t *future = lock_submit(lock, request);
+    const struct consens_answer *answer = consens_future_get(future);
+    if (answer->code == CONSENS_OK && answer->result_count > 0 &&
+        answer->results[0]->created_revision != 0) {
+        const struct cs_buffer *key = &lock->keys.own;
+        request = lock_keys_request_release(&lock->keys);
+        consens_request_set_fence(request, key->data, key->bytes,
+                                  answer->results[0]->created_revision);
+        clean_up(lock, request);
+    }
+    consens_future_destroy(&future);
+    lock_keys_name_holder(&lock->keys); // a late grant must not pass for the next attempt
 }
 
 /* ---- semaphores --------------------------------------------------------------------- */
@@ -242,8 +253,11 @@ void lock_grant_leave(struct lock *lock)
     if (lock->keys.opened == 0 || lock->state == UNRENEWED || lock->state == DENIED) {
         return;
     }
-    if (lock->state == LOST) { // the seat remains if only NAME was deleted
-        withdraw(lock);
+    if (lock->state == LOST) { // the seat remains if only NAME was broken
+        consens_request_t *release = lock_keys_request_release(&lock->keys);
+        lock_set_fence(lock, release);
+        clean_up(lock, release);
+        lock_keys_name_holder(&lock->keys);
     }
     clean_up(lock, lock_keys_request_closing(&lock->keys));
 }

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { NUMBER_BYTES = 24, ID_DIGITS = 16, LEASE_DIGITS_MAX = 16, PAGE_KEYS = 1000 };
+enum { ID_DIGITS = 16, PAGE_KEYS = 1000 };
 
 /* ---- names -------------------------------------------------------------------------- */
 
@@ -84,14 +84,9 @@ put_lock(const struct lock_keys *keys, struct cs_view key, const char *value)
     return put;
 }
 
-static consens_request_t *put_marker(const struct lock_keys *keys,
-                                     const struct cs_buffer *marker,
-                                     struct cs_view owner)
+static consens_request_t *put_marker(const struct cs_buffer *marker, struct cs_view owner)
 {
-    char ttl[NUMBER_BYTES];
-    (void)snprintf(ttl, sizeof ttl, "%" PRIu64, keys->ttl_ms);
-    consens_request_t *put =
-        consens_request_put(marker->data, marker->bytes, ttl, strlen(ttl));
+    consens_request_t *put = consens_request_put(marker->data, marker->bytes, "", 0);
     consens_request_set_owner(put, owner.data, owner.bytes);
     return put;
 }
@@ -111,7 +106,7 @@ static consens_request_t *create_name(const struct lock_keys *keys, const char *
     consens_request_t *txn = consens_request_txn();
     consens_txn_if(txn, CONSENS_KEY_VERSION, name.data, name.bytes, CONSENS_EQUAL, 0);
     add(txn, put_lock(keys, name, value));
-    add(txn, put_marker(keys, &keys->marker, name));
+    add(txn, put_marker(&keys->marker, name));
     return txn;
 }
 
@@ -148,11 +143,13 @@ consens_request_t *lock_keys_request_grant(const struct lock_keys *keys)
         require_fewer_seats(keys, txn, keys->holders_max);
         add(txn, put_lock(keys, own, value));
         add(txn, touch(keys, view_of_text(keys->name)));
+        // Another program may have created NAME as a plain key.
+        add(txn, put_marker(&keys->marker, view_of_text(keys->name)));
     } else {
         txn = create_name(keys, value);
     }
     if (has_own_marker(keys)) {
-        add(txn, put_marker(keys, &keys->own_marker, own));
+        add(txn, put_marker(&keys->own_marker, own));
     }
     return txn;
 }
@@ -169,30 +166,20 @@ consens_request_t *lock_keys_request_renewal(const struct lock_keys *keys)
     return txn;
 }
 
-consens_request_t *lock_keys_request_marker(const struct lock_keys *keys)
-{
-    consens_request_t *txn =
-        keys->holders_max > 0 ? if_open(keys) : consens_request_txn();
-    add(txn, put_marker(keys, &keys->marker, view_of_text(keys->name)));
-    return txn;
-}
-
 consens_request_t *lock_keys_request_release(const struct lock_keys *keys)
 {
     consens_request_t *txn = consens_request_txn();
-    if (keys->holders_max == 0) {
-        add(txn, touch(keys, view_of_buffer(&keys->marker)));
-    }
-    if (has_own_marker(keys)) {
-        add(txn, touch(keys, view_of_buffer(&keys->own_marker)));
-    }
     add(txn, consens_request_delete(keys->own.data, keys->own.bytes));
     return txn;
 }
 
-consens_request_t *lock_keys_request_withdrawal(const struct lock_keys *keys)
+/* The idempotency key puts it into the log, where it follows a grant that is still in flight. */
+consens_request_t *lock_keys_request_token(const struct lock_keys *keys)
 {
-    consens_request_t *txn = lock_keys_request_release(keys);
+    const uint64_t once = entropy_draw_u64();
+    consens_request_t *txn = consens_request_txn();
+    consens_request_set_once(txn, &once, sizeof once);
+    add(txn, consens_request_get(keys->own.data, keys->own.bytes));
     if (!has_own_marker(keys)) {
         consens_txn_if_bytes(txn, CONSENS_KEY_VALUE, keys->own.data, keys->own.bytes,
                              CONSENS_EQUAL, keys->holder, strlen(keys->holder));
@@ -207,7 +194,6 @@ consens_request_t *lock_keys_request_closing(const struct lock_keys *keys)
 {
     consens_request_t *txn = if_open(keys);
     require_fewer_seats(keys, txn, 1);
-    add(txn, touch(keys, view_of_buffer(&keys->marker)));
     add(txn, consens_request_delete(keys->name, strlen(keys->name)));
     return txn;
 }
@@ -230,21 +216,17 @@ static bool is_marker(const struct lock_keys *keys, const struct consens_item *i
                         view_of_buffer(&keys->marker)) == 0;
 }
 
-/* etcd's clients append the id of their lease in hexadecimal, a negative one with a sign. */
 static bool has_lease_name(const struct lock_keys *keys, const struct consens_item *item)
 {
-    const char *key = item->key; // a zero byte follows it
-    size_t at = smaller(keys->prefix.bytes, item->key_bytes);
-    at += key[at] == '-';
-    size_t digits = strspn(key + at, "0123456789abcdef");
-    return digits > 0 && digits <= LEASE_DIGITS_MAX && at + digits == item->key_bytes;
+    const size_t at = smaller(keys->prefix.bytes, item->key_bytes);
+    return lock_is_claim_name(
+        view_of((const char *)item->key + at, item->key_bytes - at));
 }
 
 void lock_keys_note_page(const struct lock_keys *keys,
                          const struct consens_answer *page,
                          struct lock_contenders *contenders)
 {
-    contenders->grace_ms = larger(contenders->grace_ms, page->grace_ms);
     for (uint32_t i = 0; i < page->item_count; i++) {
         const struct consens_item *item = page->items[i];
         if (is_marker(keys, item)) {
@@ -267,7 +249,7 @@ bool lock_keys_has_contender(const struct lock_contenders *contenders)
 
 bool lock_keys_may_compete(const struct lock_keys *keys, const struct consens_item *item)
 {
-    return is_marker(keys, item) || has_lease_name(keys, item);
+    return has_lease_name(keys, item);
 }
 
 bool lock_keys_marks_seat(const struct lock_keys *keys, const struct consens_item *item)

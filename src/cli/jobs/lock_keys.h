@@ -38,7 +38,6 @@ struct lock_contenders {     // starts zeroed
     uint64_t marker_created; // 0: the marker is missing
     uint64_t oldest_created; // of the oldest key of an etcd client; 0: there is none
     struct error oldest;     // that key, for messages
-    uint64_t grace_ms;       // for which the last holder may still run
 };
 
 size_t lock_keys_name_bytes_max(const struct lock_keys *keys);
@@ -54,12 +53,11 @@ consens_request_t *lock_keys_request_opening(const struct lock_keys *keys);
  * seat, the first condition is that NAME is still the one of `opened`.
  */
 consens_request_t *lock_keys_request_grant(const struct lock_keys *keys);
-/* The caller adds its fencing token to these three. */
+/* The caller adds its fencing token to these two. */
 consens_request_t *lock_keys_request_renewal(const struct lock_keys *keys);
-consens_request_t *lock_keys_request_marker(const struct lock_keys *keys);
 consens_request_t *lock_keys_request_release(const struct lock_keys *keys);
-/* A release that needs no fencing token: it removes only what this attempt has created. */
-consens_request_t *lock_keys_request_withdrawal(const struct lock_keys *keys);
+/* Gets the key `own`, and so its fencing token, if this attempt has created it. */
+consens_request_t *lock_keys_request_token(const struct lock_keys *keys);
 /* Releases the NAME of a semaphore, if no seat is taken. */
 consens_request_t *lock_keys_request_closing(const struct lock_keys *keys);
 
@@ -70,7 +68,7 @@ void lock_keys_note_page(const struct lock_keys *keys,
                          struct lock_contenders *contenders);
 /* True if an etcd client has come before the marker, and therefore holds the lock. */
 bool lock_keys_has_contender(const struct lock_contenders *contenders);
-/* True if this key below NAME/ is the marker, or is named like the key of an etcd client. */
+/* True if this key below NAME/ is named like the key of an etcd client. */
 bool lock_keys_may_compete(const struct lock_keys *keys, const struct consens_item *item);
 /* True if this key below NAME/ is the marker of our seat, which is deleted with the seat. */
 bool lock_keys_marks_seat(const struct lock_keys *keys, const struct consens_item *item);

@@ -4,13 +4,15 @@
 #include "base/extremes.h"
 #include "cli/commands.h"
 #include "cli/console.h"
-#include "protocol/api/lock.h"
 
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { RENEWALS_PER_TTL = 6 };
+enum {
+    RENEWALS_PER_TTL = 6,
+    NOTICE_MS = 1500, // the watches abandon a hung node after this time
+};
 
 /* ---- requests and messages ---------------------------------------------------------- */
 
@@ -138,7 +140,7 @@ static consens_request_t *request_watch(const struct lock *lock, struct cs_view 
     consens_request_t *request = consens_request_watch(prefix.data, prefix.bytes);
     consens_request_set_since(request, lock->created);
     consens_request_set_keys_only(request);
-    consens_request_set_timeout(request, LOCK_NOTICE_MS);
+    consens_request_set_timeout(request, NOTICE_MS);
     return request;
 }
 

@@ -3,7 +3,7 @@
  * TTL. If no renewal succeeds, the job (job.h) receives SIGTERM after two thirds and SIGKILL after
  * five sixths. It therefore exits before the key expires and another process can acquire the lock
  * (K8). Renewals overlap, so each may take up to half of the TTL. The keys are also watched,
- * because another client may delete them.
+ * because an administrator may break the lock.
  *
  * Deadlines count from the time a request was sent, since no node can have applied it earlier.
  *
@@ -29,8 +29,7 @@ enum lock_state {
     HELD,
     UNRENEWED,
     LOST,
-    DISPLACED, // the key is still ours, but an etcd client may have passed the marker
-    DENIED,    // the token is no longer accepted
+    DENIED, // the token is no longer accepted
 };
 
 struct renewal {

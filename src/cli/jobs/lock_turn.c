@@ -10,10 +10,7 @@ static bool is_transient(const struct consens_answer *answer)
     return answer->is_retryable || answer->code == CONSENS_CHANGES_LOST;
 }
 
-/*
- * Reads the contenders, and returns the last response. A marker that was deleted, as by a clear of
- * NAME/, is written again, and another survey is then due.
- */
+/* Reads the contenders, and returns the last response. */
 static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
 {
     consens_request_t *request = lock_keys_request_contenders(&lock->keys);
@@ -31,18 +28,10 @@ static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
         lock_keys_note_page(&lock->keys, page, out);
     } while (consens_request_next_page(request, page));
     consens_request_destroy(&request);
-    if (page->code == CONSENS_OK && out->marker_created == 0) {
-        request = lock_keys_request_marker(&lock->keys);
-        lock_set_fence(lock, request);
-        consens_future_destroy(&future);
-        future = lock_ask(lock, request);
-        consens_request_destroy(&request);
-        atomic_store(&lock->needs_survey, true);
-    }
-    const struct consens_answer *last = consens_future_get(future);
-    if (lock_indicates_loss(last)) {
+    if (lock_indicates_loss(page) ||
+        (page->code == CONSENS_OK && out->marker_created == 0)) {
         lock->state = LOST;
-    } else if (is_transient(last)) {
+    } else if (is_transient(page)) {
         atomic_store(&lock->needs_survey, true);
     }
     return future;
@@ -72,50 +61,28 @@ static void linger(struct lock *lock, uint64_t until_ms)
 
 int lock_turn_await(struct lock *lock, uint64_t end_ms)
 {
-    uint64_t ready_ms = 0;
     int code = CLI_CONTINUE;
     while (code == CLI_CONTINUE) {
         struct lock_contenders contenders;
         consens_future_t *future = survey(lock, &contenders);
         const struct consens_answer *answer = consens_future_get(future);
         const uint64_t now_ms = clock_boot_ms();
-        if (ready_ms == 0 && contenders.marker_created != 0) {
-            ready_ms = now_ms + contenders.grace_ms;
-        }
         const bool has_contender = lock_keys_has_contender(&contenders);
-        if (lock_is_over(lock) ||
-            (answer->code == CONSENS_OK && !has_contender && now_ms >= ready_ms)) {
+        if (lock_is_over(lock) || (answer->code == CONSENS_OK && !has_contender)) {
             code = CLI_OK;
         } else if (remote_exit_code(answer) != CLI_OK &&
                    (!is_transient(answer) || now_ms >= end_ms)) {
             code = remote_check(lock->remote, answer);
         } else if (answer->code != CONSENS_OK) {
             linger(lock, now_ms);
-        } else if (has_contender && now_ms >= end_ms) {
+        } else if (now_ms >= end_ms) {
             code = report_contender(lock, &contenders);
-        } else if (has_contender) {
+        } else {
             console_say_waiting("lock", "for %.*s, held by a client of etcd's API",
                                 SHOWN_NAME_BYTES, lock->name);
             linger(lock, end_ms);
-        } else {
-            console_say_waiting("lock", "for the last holder of %.*s to end",
-                                SHOWN_NAME_BYTES, lock->name);
-            linger(lock, ready_ms);
         }
         consens_future_destroy(&future);
     }
     return code;
-}
-
-void lock_turn_check(struct lock *lock)
-{
-    struct lock_contenders contenders;
-    consens_future_t *future = survey(lock, &contenders);
-    const struct consens_answer *answer = consens_future_get(future);
-    const int code = remote_exit_code(answer);
-    bool is_unmarked = code != CLI_OK && code != CLI_DENIED && !is_transient(answer);
-    if (!lock_is_over(lock) && (is_unmarked || lock_keys_has_contender(&contenders))) {
-        lock->state = DISPLACED;
-    }
-    consens_future_destroy(&future);
 }

@@ -1,7 +1,6 @@
 /*
  * lock_turn.h - with its key, `consens lock` does not yet hold the lock: it first waits for the
- * clients of etcd's API that came earlier, and for a holder whose key another client has deleted
- * (K17).
+ * clients of etcd's API that came earlier (K17).
  *
  * Thread: main only.
  */
@@ -10,12 +9,7 @@
 
 #include "cli/jobs/lock_renewal.h"
 
-/*
- * Waits until `end_ms` for earlier etcd clients. A former holder's grace is short, so it is waited
- * out regardless. Returns the exit code, which is CLI_OK also if lock_is_over().
- */
+/* Waits for them until `end_ms`. Returns the exit code, which is CLI_OK also if lock_is_over(). */
 int lock_turn_await(struct lock *lock, uint64_t end_ms);
-/* While the job runs: sets the state DISPLACED if an etcd client has passed a deleted marker. */
-void lock_turn_check(struct lock *lock);
 
 #endif

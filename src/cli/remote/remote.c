@@ -55,6 +55,7 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_TOO_MANY:
     case CONSENS_CHANGE_REFUSED:
     case CONSENS_NOT_UNDOABLE:
+    case CONSENS_LOCKED:
         return CLI_CONFLICT;
     case CONSENS_MALFORMED:
     case CONSENS_TOO_LARGE:

@@ -11,6 +11,7 @@
 #include "engine/kv/records/save.h"
 #include "engine/kv/state.h"
 #include "engine/kv/txn/conditions.h"
+#include "engine/kv/txn/locks.h"
 #include "engine/kv/txn/operations.h"
 #include "engine/kv/txn/txn.h"
 
@@ -150,13 +151,18 @@ static void apply_plain(struct kv *kv,
     const struct item *item = command->condition == COMMAND_ALWAYS
                                   ? NULL
                                   : items_find(&kv->items, command->op.key);
-    if (holds(command, item)) {
-        operation_apply(kv, &command->op, nullptr, kv->revision + 1, time_ms, NULL,
-                        result);
-        (void)state_remove_owned(kv);
-    } else {
+    if (!holds(command, item)) {
         *result = item_result(CS_PRECONDITION, item);
+        return;
     }
+    const enum kv_reason cause = locks_check(kv, &command->op, nullptr, 0);
+    if (cause != REASON_NONE) {
+        out_response->trace.cause = (uint8_t)cause;
+        result->status = reason_status(cause);
+        return;
+    }
+    operation_apply(kv, &command->op, nullptr, kv->revision + 1, time_ms, NULL, result);
+    (void)state_remove_owned(kv);
 }
 
 /* True if its response may have values of keys, besides the sum of an incr. */
@@ -356,11 +362,6 @@ bool kv_next_deletion(const struct kv *kv,
                       struct kv_deletion *out_deletion)
 {
     return deletions_next(&kv->deletions, from, out_deletion);
-}
-
-uint64_t kv_lock_grace_ms(const struct kv *kv, struct cs_view prefix, uint64_t time_ms)
-{
-    return broken_locks_grace_ms(&kv->broken_locks, prefix, time_ms);
 }
 
 uint64_t kv_forgotten_revision(const struct kv *kv)

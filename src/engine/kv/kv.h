@@ -136,8 +136,6 @@ bool kv_next_deletion(const struct kv *kv,
                       struct kv_deletion *out_deletion);
 /* Tombstones up to this revision may have been discarded. */
 uint64_t kv_forgotten_revision(const struct kv *kv);
-/* How long the last holder of the lock may still run (K17). `prefix` is NAME/. */
-uint64_t kv_lock_grace_ms(const struct kv *kv, struct cs_view prefix, uint64_t time_ms);
 
 /* Registers a callback for every change. Views are valid only during the callback. */
 void kv_observe(struct kv *kv,

@@ -140,11 +140,9 @@ static void note_owned(struct kv *kv, struct cs_view key)
 
 void state_remove(struct kv *kv, struct item *item, enum change_reason reason)
 {
-    const struct kv_item view = item_view(item);
-    broken_locks_note(&kv->broken_locks, &view, reason, kv->time_ms);
     kv->effect.deleted_count++;
     if (reason == REASON_OWNER_DELETED) {
-        note_owned(kv, view.key);
+        note_owned(kv, item_key(item));
     }
     expiries_note_deleted(&kv->items.expiries, item_key(item));
     if (kv->work < kv->mark_at_work) {
@@ -180,7 +178,7 @@ bool state_remove_next_owned(struct kv *kv, uint64_t *count)
     return owner != NULL;
 }
 
-/* An owner has no owner itself, so one pass is enough. */
+/* An owned lock joins the queue of owners when it is deleted, so its marker follows (K19). */
 uint64_t state_remove_owned(struct kv *kv)
 {
     uint64_t count = 0;

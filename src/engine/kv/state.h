@@ -13,7 +13,6 @@
 #include "engine/kv/history/deletions.h"
 #include "engine/kv/history/history.h"
 #include "engine/kv/records/record.h"
-#include "engine/kv/store/broken_locks.h"
 #include "engine/kv/store/idempotency.h"
 #include "engine/kv/store/items.h"
 #include "engine/kv/store/member_table.h"
@@ -58,7 +57,6 @@ struct kv {
     struct users users;
     struct accounts accounts;
     struct deletions deletions;
-    struct broken_locks broken_locks;
     struct urls urls;
     struct member_table members;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none

@@ -40,6 +40,7 @@ static const bool IS_OFFERED[OPTION_COUNT] = {
     [OPTION_KEEP_VALUE] = true,   [OPTION_MUST_EXIST] = true,
     [OPTION_AT] = true,           [OPTION_PARTIAL] = true,
     [OPTION_ALL] = true,          [OPTION_UNDOABLE] = true,
+    [OPTION_BREAK_LOCK] = true,
 };
 
 struct parser {
@@ -231,9 +232,8 @@ static bool complete_lock(const struct parser *parser)
         return require(parser, FIELD_TOKEN);
     }
     command->condition = COMMAND_IF_ABSENT;
-    return operation_is_leased(&command->op) ||
-           refuse(parser->refusal, CS_MALFORMED,
-                  "a lock needs ttl_ms or owner, so that it ends if its holder dies");
+    parser->request->takes_lock = true;
+    return true;
 }
 
 static bool complete(const struct parser *parser)

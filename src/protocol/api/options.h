@@ -170,6 +170,13 @@ enum option_form { // in msgpack; in HTTP and on the command line
     /* Only delete takes both groups. */                                                 \
     X(NO_CASCADE, "no_cascade", TAKES_FLAGS | TAKES_UNDOABLE, FORM_FLAG, 0, 0,           \
       BIT(OPERATION_NO_CASCADE), NO_HTTP, NO_CLI)                                        \
+    X(BREAK_LOCK, "break_lock", TAKES_FLAGS | TAKES_UNDOABLE, FORM_FLAG, 0, 0,           \
+      BIT(OPERATION_BREAKS_LOCK), HTTP("break-lock", NO_HEADER, 0),                      \
+      CLI("break-lock", NULL, 0, "delete even a held lock; needs admin. Its holder\n"    \
+          "may go on working beside the next one"))                                      \
+    /* Only put takes both groups. */                                                    \
+    X(LOCK, "lock", TAKES_TTL | TAKES_LEASE, FORM_FLAG, 0, 0,                            \
+      BOOL(takes_lock), NO_HTTP, NO_CLI)                                                 \
     X(BACK_TO, "back_to", TAKES_UNDO, FORM_NUMBER, 0, UINT64_MAX,                        \
       OPTIONAL(undoing.back_to, undoing.has_back_to), HTTP("back-to", NO_HEADER, 0),     \
       NO_CLI)                                                                            \

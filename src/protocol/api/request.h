@@ -36,6 +36,8 @@ enum operation_flags {
     OPERATION_MUST_EXIST = 16, // otherwise the whole request is refused with CS_NO_KEY
     // A deletion is refused if the key owns one that the request does not write or delete itself.
     OPERATION_NO_CASCADE = 32,
+    OPERATION_BREAKS_LOCK =
+        64, // an administrator's deletion needs no fencing token (K20)
 };
 
 struct listing {          // the options of a list
@@ -138,6 +140,7 @@ struct request {
     uint64_t wait_ms;       // for a failed condition or a missing key; 0: do not block
     int descriptor;         // of the client's connection, set by the port; 0: unknown
     bool is_lock_txn;       // txn_takes_lock()
+    bool takes_lock;        // a put that also creates the marker of a lock (K19)
     struct past past;
     struct watching watching;
     struct undoing undoing;

@@ -76,7 +76,6 @@ struct response {
     uint64_t revision;        // of the state that was read or written
     uint64_t
         current_revision; // of the node, if the request named a past revision; else 0
-    uint64_t grace_ms;    // of a list with leases: kv_lock_grace_ms() of its prefix
     uint64_t time_s;      // of a key at a named revision: `time` in protocol.md
     uint64_t work;        // that it took (base/work.h); not sent
     uint64_t session;     // the session that was opened

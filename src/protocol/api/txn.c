@@ -30,6 +30,9 @@ bool txn_only_reads(const struct branches *branches)
 
 uint32_t txn_operation_level(const struct operation *operation)
 {
+    if ((operation->flags & OPERATION_BREAKS_LOCK) != 0) {
+        return LEVEL_GUARDED_LOCKS;
+    }
     bool restores =
         operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0;
     return (uint32_t)larger(op_row_of(operation->number)->level,
@@ -45,6 +48,11 @@ bool condition_has_long_key(const struct condition *condition)
 uint32_t txn_level(const struct branches *branches)
 {
     uint32_t highest = LEVEL_BASE;
+    for (uint32_t i = 0; i < branches->total.condition_count; i++) {
+        if (branches->conditions[i].what == CONDITION_CLAIM) {
+            highest = LEVEL_GUARDED_LOCKS;
+        }
+    }
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {
         uint32_t level = txn_operation_level(&branches->operations[i]);
         highest = level > highest ? level : highest;

@@ -27,6 +27,9 @@ enum condition_what {      // a missing key has 0 for the numbers, and no value 
     CONDITION_OWNER,
     CONDITION_NUMBER, // the value as a counter: a missing key is 0, other text fails
     CONDITION_LEASE,  // the id of the key's lease (etcd's API); 0: none
+    // No key of the range is the claim of an etcd client (lock.h). It has no operand, and only a
+    // node writes it.
+    CONDITION_CLAIM,
     CONDITION_WHATS,
 };
 
@@ -105,7 +108,7 @@ bool condition_has_long_key(const struct condition *condition);
 
 /* The cluster level that an operation requires in the log: LEVEL_BASE or higher. */
 uint32_t txn_operation_level(const struct operation *operation);
-/* The highest of these levels in a decoded transaction. */
+/* The highest level that an operation or a condition of a decoded transaction requires. */
 uint32_t txn_level(const struct branches *branches);
 
 /*

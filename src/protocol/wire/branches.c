@@ -14,7 +14,8 @@
  *              Only a put has ttl_left_ms, and only if it is not 0
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
  *
- * ttl_left_ms and the flag no_cascade need LEVEL_UNDO.
+ * ttl_left_ms and the flag no_cascade need LEVEL_UNDO; the flag break_lock and the condition
+ * CLAIM need LEVEL_GUARDED_LOCKS.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.
@@ -30,7 +31,8 @@ enum {
     CONDITION_FIELDS = 4,
     LISTING_FIELDS = 6,
     KNOWN_FLAGS = OPERATION_KEEPS | OPERATION_PREV | OPERATION_PREV_ITEM |
-                  OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST | OPERATION_NO_CASCADE,
+                  OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST | OPERATION_NO_CASCADE |
+                  OPERATION_BREAKS_LOCK,
 };
 
 static uint64_t fold_sign(int64_t amount)
@@ -227,6 +229,9 @@ static void take_condition(struct unpacking *unpacking)
     bool has_end = fields > CONDITION_FIELDS;
     if (has_end) {
         condition->end = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+    }
+    if (unpacking->has_guards && condition->what == CONDITION_CLAIM) {
+        fail(unpacking, "a txn with guards tests no claims");
     }
     bool is_count = condition->what == CONDITION_COUNT;
     if (condition->what == 0 || condition->relation == 0 ||

@@ -6,6 +6,7 @@
  *   operand  a value, an amount, or the map of a txn (txn.h)
  */
 #include "protocol/wire/client_request.h"
+#include "protocol/api/lock.h"
 
 #include "base/check.h"
 #include "base/text.h"
@@ -98,6 +99,19 @@ static void interpret_zeros(struct command *command)
     }
 }
 
+static bool check_lock(const struct command *put, char *out_reason)
+{
+    if (put->op.key.bytes > LIMIT_KEY_BYTES - strlen("/" LOCK_MARKER)) {
+        return fail(out_reason, "the name of a lock has at most 8178 bytes");
+    }
+    if (put->condition != COMMAND_IF_ABSENT || put->session != 0) {
+        return fail(out_reason, "a lock needs if_absent, and takes no session");
+    }
+    return operation_is_leased(&put->op) ||
+           fail(out_reason,
+                "a lock needs ttl_ms or owner, so that it ends if its holder dies");
+}
+
 static bool take_options(struct reader *reader, struct request *out, char *out_reason)
 {
     uint32_t count = reader_take_map(reader, OPTIONS_MAX);
@@ -112,6 +126,9 @@ static bool take_options(struct reader *reader, struct request *out, char *out_r
     interpret_zeros(&out->command);
     if (!operation_fits_lease(&out->command.op)) {
         return fail(out_reason, OPERATION_LEASE_CONFLICT);
+    }
+    if (out->takes_lock && !check_lock(&out->command, out_reason)) {
+        return false;
     }
     return out->command.session == 0 || command_fits_session(&out->command) ||
            fail(out_reason, "a write in a session can have neither prev nor once: a "

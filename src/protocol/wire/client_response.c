@@ -422,7 +422,6 @@ static void put_info(struct cs_buffer *out, const struct response *response)
         put_details(&map, &response->result);
     }
     put_unless_zero(&map, "current", response->current_revision);
-    put_unless_zero(&map, "grace_ms", response->grace_ms);
     put_unless_zero(&map, "time", response->time_s);
     put_unless_zero(&map, "cluster", response->cluster_id);
     put_unless_zero(&map, "member", response->member_id);
@@ -540,7 +539,6 @@ static uint64_t *find_number(struct cs_view key, struct response *out)
         {"size", OFFSET_OF(struct response, snapshot_bytes, uint64_t)},
         {"oldest", OFFSET_OF(struct response, oldest_revision, uint64_t)},
         {"current", OFFSET_OF(struct response, current_revision, uint64_t)},
-        {"grace_ms", OFFSET_OF(struct response, grace_ms, uint64_t)},
         {"time", OFFSET_OF(struct response, time_s, uint64_t)},
     };
 #pragma GCC unroll 16

@@ -67,7 +67,7 @@ static bool take_value(struct txn *txn, struct cs_view *out_value)
 
 /* ---- conditions ------------------------------------------------------------------------ */
 
-static const char *const WHATS[CONDITION_WHATS] = {
+static const char *const WHATS[CONDITION_CLAIM] = {
     [CONDITION_VERSION] = "version", [CONDITION_REVISION] = "revision",
     [CONDITION_CREATED] = "created", [CONDITION_COUNT] = "count",
     [CONDITION_VALUE] = "value",     [CONDITION_OWNER] = "owner",
@@ -167,7 +167,7 @@ static bool take_condition(struct txn *txn)
         return fail(txn, "each condition is a list of its own: [[\"exists\", key], ...]");
     }
     struct cs_view word = reader_take_bytes(reader, WORD_BYTES_MAX);
-    *condition = (struct condition){.what = find_word(WHATS, CONDITION_WHATS, word)};
+    *condition = (struct condition){.what = find_word(WHATS, CONDITION_CLAIM, word)};
     if (fields == 2) {
         return take_presence(txn, word, condition);
     }

@@ -48,6 +48,11 @@ static bool may_apply(const struct key_policy *policy, const struct operation *o
         return may_reach(policy, ACCESS_READ, operation) &&
                may_name(policy, ACCESS_READ, operation->listing.owner, "owner");
     }
+    if ((operation->flags & OPERATION_BREAKS_LOCK) !=
+        0) { // no admin is checked here (K20)
+        *policy->out_missing = (struct missing_right){.right = "admin"};
+        return false;
+    }
     bool reveals = operation->number == OP_INCR ||
                    (operation->flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) != 0;
     return may_reach(policy, ACCESS_WRITE, operation) &&

@@ -2,6 +2,7 @@
 
 #include "base/extremes.h"
 #include "base/work.h"
+#include "engine/kv/txn/locks.h"
 #include "engine/kv/txn/operations.h"
 #include "protocol/wire/client_response.h"
 
@@ -41,7 +42,7 @@ static int compare_signed(int64_t left, uint64_t operand)
     return (left > (int64_t)operand) - (left < (int64_t)operand);
 }
 
-/* For any condition but CONDITION_COUNT. NULL is a missing key. */
+/* For any condition but CONDITION_COUNT and CONDITION_CLAIM. NULL is a missing key. */
 static bool holds_for(const struct condition *condition, const struct item *item)
 {
     const struct kv_item view = item != NULL ? item_view(item) : (struct kv_item){0};
@@ -110,6 +111,9 @@ enum cs_status conditions_test_one(const struct kv *kv,
                                    const struct item **out_item)
 {
     *out_item = condition->end.bytes > 0 ? NULL : items_find(&kv->items, condition->key);
+    if (condition->what == CONDITION_CLAIM) {
+        return locks_test_claims(kv, range_of(condition), visited);
+    }
     if (condition->what == CONDITION_COUNT) {
         // Counting one key more than the operand decides every relation.
         uint64_t count =

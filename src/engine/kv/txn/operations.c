@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "engine/kv/store/list_page.h"
+#include "engine/kv/txn/locks.h"
 #include "protocol/api/lock.h"
 #include "protocol/wire/client_response.h"
 
@@ -213,7 +214,8 @@ static enum cs_status apply_clear(struct kv *kv, struct change *change)
         items_find_end(&kv->items, operation_range(change->operation));
     while (item != end) {
         struct item *next = items_next(item);
-        if (!item_is_marked(item)) { // by an earlier deletion of this request
+        // An earlier deletion of this request may have marked it.
+        if (!item_is_marked(item) && !locks_spare(kv, item)) {
             return_item(change, item);
             count += 1 + count_taken_along(kv, change, item_key(item));
             kv->revision = change->revision;
@@ -379,11 +381,11 @@ static bool exists_after(const struct item *item, const struct operation *last)
     return item != NULL;
 }
 
-/* True if the key has an owner after `last`. It must exist then. */
-static bool is_owned_after(const struct item *item, const struct operation *last)
+/* The key's owner after `last`, or an empty view. The key must exist then. */
+static struct cs_view owner_after(const struct item *item, const struct operation *last)
 {
     bool keeps = last == NULL || operation_keeps_owner(last, item);
-    return (keeps ? item_view(item).owner : last->owner).bytes > 0;
+    return keeps ? item_view(item).owner : last->owner;
 }
 
 /* Likewise a lease. */
@@ -416,7 +418,12 @@ static enum kv_reason check_owner(const struct kv *kv,
     if (!exists_after(owner, last)) {
         return REASON_OWNER_MISSING;
     }
-    if (is_owned_after(owner, last)) {
+    // A lock owns its marker even if it has an owner itself (K19).
+    const struct cs_view above = owner_after(owner, last);
+    const bool marks_lock = kv->level >= LEVEL_GUARDED_LOCKS &&
+                            lock_is_marker(operation->key, operation->owner) &&
+                            !lock_is_marker(operation->owner, above);
+    if (above.bytes > 0 && !marks_lock) {
         return REASON_OWNER_IS_OWNED;
     }
     if (is_leased_after(owner, last)) {
@@ -548,10 +555,14 @@ bool operation_clear_some(struct kv *kv,
 {
     struct item *item = items_find_from(&kv->items, operation->key);
     while (item != NULL && range_reaches(operation_range(operation), item_key(item))) {
+        struct item *next = items_next(item);
+        if (locks_spare(kv, item)) {
+            item = next;
+            continue;
+        }
         if (state_is_spent(kv)) {
             return false;
         }
-        struct item *next = items_next(item);
         kv->revision = revision;
         state_remove(kv, item, REASON_DELETED);
         (*count)++;

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/work.h"
+#include "engine/kv/txn/locks.h"
 #include "engine/kv/txn/operations.h"
 
 static_assert(LIMIT_OWNED_KEYS <= LIMIT_CLEARED_KEYS, "each owner can be deleted");
@@ -165,7 +166,9 @@ static void count_cleared(struct tally *tally, const struct operation *clear)
             }
             tally->removed += is_last_removed ? 0 : 1;
             count_owned(tally, item_view(item).key);
-            count_gain(tally, owner, -1);
+            if (owner != NULL && tally->gain_count > 0 && !locks_spare(tally->kv, item)) {
+                count_gain(tally, owner, -1);
+            }
         }
         item = items_next(item);
     }

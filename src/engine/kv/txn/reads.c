@@ -6,6 +6,7 @@
 #include "base/work.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/store/list_page.h"
+#include "engine/kv/txn/locks.h"
 #include "engine/kv/txn/operations.h"
 
 enum {
@@ -114,9 +115,14 @@ static void count_page(struct tally *tally, const struct operation *list)
     while (item != NULL && range_reaches(range, item_key(item)) && !is_exceeded(tally)) {
         const struct cs_view group = group_of(list, prefix_bytes, item_key(item));
         const struct cs_view entry = group.bytes > 0 ? group : item_key(item);
-        bool is_listed =
-            is_wanted(item, listing) &&
-            !write_set_is_before(tally->write_set, list, item_key(item), &cursor);
+        bool is_listed = is_wanted(item, listing);
+        if (is_listed &&
+            write_set_is_before(tally->write_set, list, item_key(item), &cursor)) {
+            is_listed = false;
+            if (locks_spare(tally->kv, item)) { // it outlasts a clear
+                tally->bytes += bytes_of(item, !listing->keys_only);
+            }
+        }
         uint64_t visits = 1 + visits_of_long_key(item->key_bytes) +
                           visits_of_long_key(listing->owner.bytes);
         tally->visited += item_is_marked(item) ? 0 : visits;

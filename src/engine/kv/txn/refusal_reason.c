@@ -105,6 +105,17 @@ static const struct {
     [REASON_USER_HAS_CHANGED] =
         {CS_PRECONDITION, "the token has changed since it had this fingerprint: list the "
                           "tokens again, and check that the change is still wanted"},
+    [REASON_KEY_IS_LOCK] =
+        {CS_LOCKED,
+         "the key is a held lock: send its fencing token, or wait until it "
+         "expires. An administrator can break it with consens del "
+         "--break-lock, but its holder may then go on working beside the next"},
+    [REASON_KEY_IS_MARKER] =
+        {CS_LOCKED, "the key is the marker of a held lock, which owns it: send that "
+                    "lock's fencing token, or wait until the lock ends"},
+    [REASON_KEY_OWNS_LOCK] =
+        {CS_LOCKED, "the key owns a held lock, which would end with it: unlock that "
+                    "first, or send the fencing token of the lock or of this key"},
 };
 
 enum cs_status reason_status(enum kv_reason reason)

@@ -50,6 +50,9 @@ enum kv_reason { // append only: stored responses contain these numbers
     REASON_EXCEEDS_PARENT,
     REASON_LEASE_BEYOND_RIGHTS,
     REASON_USER_HAS_CHANGED,
+    REASON_KEY_IS_LOCK,
+    REASON_KEY_IS_MARKER,
+    REASON_KEY_OWNS_LOCK,
     CAUSES,
 };
 

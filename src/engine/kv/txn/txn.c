@@ -8,6 +8,7 @@
 #include "engine/kv/auth/token_commands.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/txn/conditions.h"
+#include "engine/kv/txn/locks.h"
 #include "engine/kv/txn/operations.h"
 #include "engine/kv/txn/quota.h"
 #include "engine/kv/txn/reads.h"
@@ -33,6 +34,7 @@ clears_too_many(const struct kv *kv, const struct operation *operations, uint32_
 
 struct checked { // a request, apart from its operations
     uint64_t user;
+    const struct branches *branches;
     uint64_t visited; // keys, by its conditions
     bool may_pause;
 };
@@ -66,9 +68,11 @@ static struct txn_trace check_all(const struct kv *kv,
     }
     for (uint32_t i = 0; i < count; i++) {
         enum kv_reason cause =
-            op_is_write(operations[i].number)
-                ? operation_check(kv, user, &operations[i], write_set_find, &write_set)
-                : REASON_NONE;
+            locks_check(kv, &operations[i], checked->branches->conditions,
+                        checked->branches->total.condition_count);
+        if (cause == REASON_NONE && op_is_write(operations[i].number)) {
+            cause = operation_check(kv, user, &operations[i], write_set_find, &write_set);
+        }
         if (cause != REASON_NONE) {
             return (struct txn_trace){.cause = (uint8_t)cause,
                                       .operation = (uint16_t)(i + 1)};
@@ -141,7 +145,7 @@ static const struct operation *prepare(const struct kv *kv,
     struct scratch *scratch = kv->scratch;
     const struct condition *conditions = branches->conditions;
     struct operation *operations = storage->operations;
-    struct checked checked = {.user = user};
+    struct checked checked = {.user = user, .branches = branches};
     count_parts(kv, branches);
     scratch->results.bytes = 0;
     *out_count = 0;
@@ -211,7 +215,9 @@ static void conclude(struct kv *kv,
 /* Stops after each LIMIT_VISITED_KEYS, so the verdict does not depend on the budget. */
 static void test_some(struct kv *kv, struct txn_run *run, struct response *response)
 {
-    struct checked checked = {.user = run->user, .may_pause = true};
+    struct checked checked = {.user = run->user,
+                              .branches = &run->reduction.branches,
+                              .may_pause = true};
     if (guards_reduce(kv, &run->reduction, &checked.visited)) {
         run->reduction.operation_count =
             check_reduced(kv, &checked, &run->reduction, response);

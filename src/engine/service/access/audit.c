@@ -263,6 +263,16 @@ static bool has_run(const struct operation *operation, enum cs_status status)
            (status == CS_NOT_FOUND && operation->number == OP_TXN);
 }
 
+/* A break gets its line under any settings (K20). */
+static bool breaks_lock(const struct write_effect *effect)
+{
+    uint64_t flags = 0;
+    for (uint32_t i = 0; effect != nullptr && i < effect->operation_count; i++) {
+        flags |= effect->operations[i].flags;
+    }
+    return (flags & OPERATION_BREAKS_LOCK) != 0;
+}
+
 bool audit_command(struct audit *audit,
                    const struct command *command,
                    const struct response *response,
@@ -270,8 +280,9 @@ bool audit_command(struct audit *audit,
 {
     // Each node announces its addresses by itself.
     bool is_wanted =
-        begun != NULL || (is_unwritten(audit) && command->op.number != OP_ANNOUNCE &&
-                          audit_covers(audit, command->op.number));
+        begun != NULL ||
+        (is_unwritten(audit) && command->op.number != OP_ANNOUNCE &&
+         (audit_covers(audit, command->op.number) || breaks_lock(response->effect)));
     if (!is_wanted || response->effect == NULL) {
         return false;
     }

@@ -230,6 +230,7 @@ static void add_terms(struct cs_buffer *out, const struct operation *step)
         audit_add_number(out, "ttl_left_ms", step->ttl_left_ms);
     }
     add_text(out, " owner=", step->owner);
+    text_append(out, (step->flags & OPERATION_BREAKS_LOCK) != 0 ? " break_lock=1" : "");
     text_append(out, (step->flags & OPERATION_KEEPS) != 0 ? " keep=1" : "");
     text_append(out, (step->flags & OPERATION_KEEPS_VALUE) != 0 ? " keep_value=1" : "");
 }

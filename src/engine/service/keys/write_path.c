@@ -18,12 +18,14 @@
  */
 #include "engine/service/keys/write_path.h"
 
+#include "base/level.h"
 #include "base/work.h"
 #include "engine/kv/pace.h"
 #include "engine/paxos/member.h"
 #include "engine/paxos/member_health.h"
 #include "engine/replica/origin.h"
 #include "engine/service/access/new_users.h"
+#include "engine/service/keys/lock_txn.h"
 #include "protocol/wire/client_response.h"
 
 enum {
@@ -118,6 +120,10 @@ static void explain_failure(struct write_path *writes,
             &failure->message,
             "the condition did not hold on the first attempt"); // or its fence
     } else if (kv_find_obstacle(kv, &command, &obstacle)) {
+        if (obstacle.what == CONDITION_CLAIM) {
+            response->detail = view_of_text("a client of etcd's API holds the lock");
+            return;
+        }
         (void)kv_get(kv, obstacle.key, &item);
         bool is_fence = obstacle.what == CONDITION_CREATED;
         response->result.item_revision = is_fence ? 0 : item.modified_revision;
@@ -207,6 +213,33 @@ static struct write_item *new_write(struct write_path *writes,
     return replica_new_write(writes->replica, &logged, waiter->id);
 }
 
+static struct write_item *new_lock(struct write_path *writes,
+                                   const struct waiter *waiter,
+                                   const struct command *put)
+{
+    struct cs_buffer branches = {};
+    const struct command txn =
+        lock_txn_of(put, kv_level(replica_state(writes->replica)), &branches);
+    struct write_item *item = new_write(writes, waiter, &txn);
+    buffer_fini(&branches);
+    return item;
+}
+
+/* Until the node has caught up, its state may show a lower level than the cluster has. */
+static enum cs_status check_level(const struct replica *replica,
+                                  const struct request *request)
+{
+    const bool is_supported = replica_supports(replica, &request->command);
+    if (is_supported && (!request->takes_lock ||
+                         kv_level(replica_state(replica)) >= LEVEL_GUARDED_LOCKS)) {
+        return CS_OK;
+    }
+    if (replica_lag_ms(replica) == RESPONSE_LAG_UNKNOWN) {
+        return CS_STARTING;
+    }
+    return is_supported ? CS_OK : CS_OLD_RELEASE;
+}
+
 uint64_t write_path_add(struct write_path *writes,
                         const struct requester *from,
                         const struct request *request)
@@ -220,17 +253,12 @@ uint64_t write_path_add(struct write_path *writes,
         responder_refuse(writes->responder, from, CS_STARTING);
         return 0;
     }
-    if (!replica_supports(writes->replica, &request->command)) {
-        // Until the node has caught up, its state may show a lower level than the cluster has.
-        bool is_known = replica_lag_ms(writes->replica) != RESPONSE_LAG_UNKNOWN;
-        responder_refuse(writes->responder, from,
-                         is_known ? CS_OLD_RELEASE : CS_STARTING);
-        return 0;
+    enum cs_status refusal = check_level(writes->replica, request);
+    if (refusal == CS_OK) {
+        refusal = responder_is_closed(writes->responder, from)
+                      ? CS_STOPPING
+                      : replica_check_space(writes->replica, &request->command);
     }
-    enum cs_status refusal =
-        responder_is_closed(writes->responder, from)
-            ? CS_STOPPING
-            : replica_check_space(writes->replica, &request->command);
     // No renewal may prolong a lock that this node cannot release. Only an undo passes (H8).
     if (refusal == CS_OK && request->caller.undo_step != UNDO_NOW &&
         paxos_is_left_behind(replica_core(writes->replica))) {
@@ -245,7 +273,8 @@ uint64_t write_path_add(struct write_path *writes,
         return 0;
     }
     waiter->state = WAITER_SUBMITTED;
-    waiter->item = new_write(writes, waiter, &request->command);
+    waiter->item = request->takes_lock ? new_lock(writes, waiter, &request->command)
+                                       : new_write(writes, waiter, &request->command);
     if (request->must_be_undoable) {
         waiter->must_be_undoable =
             deletion_size_applies(replica_state(writes->replica), &request->command);
@@ -315,11 +344,17 @@ static void complete_txn(struct response *response)
     }
 }
 
-/* A replay has the value and items of a single operation only among the stored results. */
+/*
+ * A replay has the value and items of a single operation only among the stored results. A lock has
+ * all of its result there, before that of its marker.
+ */
 static void complete_single(struct response *response)
 {
     struct key_result only;
     if (response->results.bytes > 0 && key_result_take(&response->results, &only)) {
+        if (response->result.status == CS_OK && response->results.bytes > 0) {
+            response->result = only;
+        }
         response->result.has_value = only.has_value;
         response->result.value = only.value;
         response->result.items = only.items;

@@ -173,10 +173,6 @@ struct response read_conclude(const struct replica *replica,
         response.result.value = items;
         response.page = &memory->page;
         response.result.lease = read->wants_leases ? 0 : page->lease;
-        if (read->wants_leases) {
-            response.grace_ms = kv_lock_grace_ms(replica_state(replica), read->op.key,
-                                                 replica_log_time_ms(replica));
-        }
         response.result.has_count = read->op.listing.counts;
         response.result.count = read->op.listing.counts ? page->count : 0;
     } else if (page->item_count == 0) {
