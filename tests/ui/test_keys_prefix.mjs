@@ -36,7 +36,7 @@ test('prefix: an export has one revision, and consens import restores every byte
     assert.equal(await count(node, 'out/'), 7);
     await node.must('DELETE', '/out/?recurse');
     const lines = (await readFile(await download.path(), 'utf8')).trim().split('\n');
-    assert.deepEqual(lines.map((line) => line.match(/, "export":"(\w+)"}$/)?.[1] ?? '').join(), 'first,,,,,last');
+    assert.deepEqual(lines.map((line) => line.match(/, "export":"(.+)"}$/)?.[1] ?? '').join(), 'start,,,,,6 keys');
     await cluster.command('import', await download.path());
     assert.deepEqual(await contents(), before);
     assert.deepEqual(await values(before), valuesBefore);

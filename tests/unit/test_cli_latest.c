@@ -141,12 +141,14 @@ static void a_reset_says_whether_all_names_were_remembered(void **state)
     queue.keys_max = 1;
     put("a", 1, "x");
     assert_told("a=x@1 ");
+    assert_true(watch_queue_reset(&queue));
+    put("a", 1, "x");
+    watch_queue_sync(&queue, 1);
     put("b", 2, "x");
-    assert_told("b=x@2 ");
+    assert_told("a=x@1 b=x@2 ");
     assert_false(watch_queue_reset(&queue));
     watch_queue_sync(&queue, 3);
-    assert_told("a!deleted@3 ");
-    assert_true(watch_queue_reset(&queue));
+    assert_told("");
 }
 
 int main(void)

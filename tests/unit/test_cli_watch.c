@@ -239,15 +239,29 @@ static void lines_report_the_deletes_of_a_reset_and_invent_none(void **state)
     (void)state;
     reset("a", NULL, NULL);
     assert_string_equal(watching.run.out, "0 deleted a1\n9 deleted a2\n");
-    assert_null(strstr(watching.run.err, "unknown"));
     reset("a1", "--exact", NULL);
     assert_string_equal(watching.run.out, "9 deleted a1\n");
     reset("a", "--since", "0");
     assert_string_equal(watching.run.out, "");
-    assert_null(strstr(watching.run.err, "unknown"));
-    reset("a", "--since", "3"); // a2 is younger
-    assert_string_equal(watching.run.out, "9 deleted a1\n");
-    assert_non_null(strstr(watching.run.err, "Some deletes are unknown"));
+}
+
+/* Keys may have been deleted between revision 3 and the list of the keys at the start. */
+static void a_watch_that_may_have_missed_deletes_fails(void **state)
+{
+    (void)state;
+    const char *const *commands[] = {nullptr,
+                                     (const char *const[]){"--", "true", nullptr}};
+    for (size_t i = 0; i < 2; i++) {
+        begin((const char *const[]){"consens", "watch", "a", "--since", "3", nullptr},
+              commands[i]);
+        tell(WATCH_EVENT_RESET, 0, NOTHING);
+        assert_int_equal(pthread_join(watching.thread, nullptr), 0);
+        fake_call_fini(&watching.call);
+        fake_node_close(&watching.node);
+        assert_int_equal(watching.run.code, 4);
+        assert_string_equal(watching.run.out, "");
+        assert_non_null(strstr(watching.run.err, "which keys were deleted"));
+    }
 }
 
 static void a_command_hears_each_change(void **state)
@@ -280,6 +294,7 @@ int main(void)
         cmocka_unit_test(a_command_hears_also_of_what_a_reset_leaves_out),
         cmocka_unit_test(each_line_has_a_number_to_resume_from),
         cmocka_unit_test(lines_report_the_deletes_of_a_reset_and_invent_none),
+        cmocka_unit_test(a_watch_that_may_have_missed_deletes_fails),
         cmocka_unit_test(a_command_hears_each_change),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

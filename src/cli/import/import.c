@@ -43,7 +43,7 @@ const struct cli_option cli_import_options[] = {
      .help = "store keys without this field, such as lease or\n"
              "flags; may be repeated"},
     {"allow-partial", NULL, CLI_FIELD(struct remote, import.allows_partial),
-     .help = "accept an export that lacks its last keys"},
+     .help = "accept an export that lacks some of its keys"},
     {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
      .help = "accept empty input"},
     {"empty-values", NULL, CLI_FIELD(struct remote, import.has_empty_values),

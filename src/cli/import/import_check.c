@@ -93,11 +93,8 @@ static bool check_end(struct import_check *check, struct error *out_error)
                          "etcd's export lacks keys. Export again without --limit or "
                          "--count-only, or add --allow-partial to import this part");
     }
-    if (file->open_exports > 0 && !allows_partial) {
-        return error_set(out_error,
-                         "the export's last line is missing, so the file may have been "
-                         "cut. Export again; if you have removed that line on purpose, "
-                         "add --allow-partial");
+    if (!allows_partial && !import_file_check_exports(file, out_error)) {
+        return false;
     }
     if (file->objects + file->arrays == 0 && !check->remote->allows_empty) {
         return error_set(out_error,

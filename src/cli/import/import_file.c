@@ -2,6 +2,8 @@
  * import_file.c - tracks only brackets and quotes, to find the end of an object. The JSON parser of
  * src/protocol/wire then parses the object. The usual object needs neither (import_flat.h).
  */
+#define _GNU_SOURCE // memrchr()
+
 #include "cli/import/import_file.h"
 
 #include "base/extremes.h"
@@ -9,6 +11,8 @@
 #include "base/utf8.h"
 #include "cli/import/import_flat.h"
 #include "protocol/wire/in_json.h"
+
+#include <inttypes.h>
 
 enum {
     // A 1.5 MiB value escaped as \u0001, plus other fields.
@@ -155,20 +159,87 @@ static bool take_separator(struct import_file *file, int byte, struct error *out
     return true;
 }
 
-static bool ends_with(struct cs_view text, const char *mark)
+/* ---- the marks of an export ---- */
+
+static bool take_suffix(struct cs_view *text, const char *suffix)
 {
-    const size_t bytes = strlen(mark);
-    return text.bytes >= bytes &&
-           memcmp(text.data + text.bytes - bytes, mark, bytes) == 0;
+    const size_t bytes = strlen(suffix);
+    const bool has_it = text->bytes >= bytes &&
+                        memcmp(text->data + text->bytes - bytes, suffix, bytes) == 0;
+    text->bytes -= has_it ? bytes : 0;
+    return has_it;
 }
+
+/* Exports before release 0.12.0 have the marks "first" and "last", and no count. */
+static enum import_mark read_mark(struct cs_view text, uint64_t *out_count)
+{
+    if (take_suffix(&text, IMPORT_FIRST_MARK) ||
+        take_suffix(&text, IMPORT_MARK "first\"}")) {
+        return IMPORT_FIRST;
+    }
+    if (!take_suffix(&text, IMPORT_COUNT_END)) {
+        return take_suffix(&text, IMPORT_MARK "last\"}") ? IMPORT_LAST : IMPORT_UNMARKED;
+    }
+    const uint8_t *quote = memrchr(text.data, '"', text.bytes);
+    const size_t at = (size_t)(quote + 1 - text.data); // the text is valid JSON
+    const struct cs_view digits = view_of(quote + 1, text.bytes - at);
+    text.bytes = at;
+    return take_suffix(&text, IMPORT_MARK) && text_parse_u64(digits, out_count)
+               ? IMPORT_LAST
+               : IMPORT_UNMARKED;
+}
+
+static void count_exported(struct import_file *file, struct cs_view text)
+{
+    struct import_export *export = &file->export;
+    const enum import_mark mark = read_mark(text, &export->declared);
+    export->objects++;
+    if (mark == IMPORT_UNMARKED) {
+        return;
+    }
+    if (export->begun == IMPORT_UNMARKED) {
+        export->begun = mark;
+        export->objects = 1;
+        return;
+    }
+    if (mark == export->begun) {
+        export->declared = 0;
+    }
+    const bool is_whole = mark != export->begun &&
+                          (export->declared == 0 || export->declared == export->objects);
+    if (!is_whole && file->flawed.begun == IMPORT_UNMARKED) {
+        file->flawed = *export;
+    }
+    *export = (struct import_export){};
+}
+
+bool import_file_check_exports(const struct import_file *file, struct error *out_error)
+{
+    static const char ADVICE[] =
+        "Export again; if you have changed the file on purpose, add --allow-partial";
+    const struct import_export *flawed = &file->flawed;
+    if (flawed->declared != 0) {
+        return error_set(out_error,
+                         "the export has %" PRIu64
+                         " keys, but its last line says %" PRIu64 ". %s",
+                         flawed->objects, flawed->declared, ADVICE);
+    }
+    const enum import_mark alone =
+        flawed->begun != IMPORT_UNMARKED ? flawed->begun : file->export.begun;
+    return alone == IMPORT_UNMARKED ||
+           error_set(out_error,
+                     "the export's %s line is missing, so the file may have been cut. %s",
+                     alone == IMPORT_FIRST ? "last" : "first", ADVICE);
+}
+
+/* ---- objects ---- */
 
 /* Consumes the object that is now in file->packed. */
 static void take_object(struct import_file *file, size_t bytes)
 {
     const struct cs_view text = view_of(input_peek(file->input, 0).data, bytes);
     file->objects++;
-    file->open_exports +=
-        ends_with(text, IMPORT_FIRST_MARK) - ends_with(text, IMPORT_LAST_MARK);
+    count_exported(file, text);
     input_take(file->input, bytes);
     file->is_after_element = file->place != IMPORT_ALONE;
 }

@@ -57,6 +57,7 @@ struct watch {
     struct cs_buffer line;
     struct watch_queue queue;
     bool is_over;            // ended by the node or by the reader of stdout
+    bool has_missed;         // deletions, which ends it too
     uint64_t silent_ms;      // when to warn of silence; UINT64_MAX: already warned
     char *const *child_argv; // NULL: changes are printed
     struct child_job job;
@@ -145,16 +146,13 @@ static uint64_t revision_of(const struct response *event,
 /* The initial reset of --since 0 is expected, and is not reported. */
 static void handle_reset(struct watch *watch)
 {
-    if (!watch_queue_reset(&watch->queue) || watch->has_gap) {
-        warn(watch, "reset: the missed changes were compacted, or the cluster is new, "
-                    "so all keys follow. Some deletes are unknown: any key that is not "
-                    "listed does not exist");
+    if (watch->has_gap || !watch_queue_reset(&watch->queue)) {
+        watch->has_missed = watch->is_over = true;
     } else if (watch->queue.complete != 0) {
         warn(watch, "reset: the missed changes were compacted, or the cluster is new, "
                     "so all keys follow, then the deletes. A watch resumed from 0 does "
                     "not report those deletes");
     }
-    watch->has_gap = false;
 }
 
 static void queue_event(struct watch *watch, const struct response *event)
@@ -164,6 +162,9 @@ static void queue_event(struct watch *watch, const struct response *event)
     struct response_item item;
     if (event->event == WATCH_EVENT_RESET) {
         handle_reset(watch);
+        if (watch->has_missed) {
+            return;
+        }
     } else if (event->event == WATCH_EVENT_SKIPPED &&
                !watch->remote->flags[OPTION_LATEST]) {
         warn(watch, "skipped: the node no longer retains some changes, so intermediate "
@@ -412,7 +413,12 @@ static void follow_with_command(struct watch *watch)
 static int end_watch(struct watch *watch, consens_future_t **future)
 {
     int code = CLI_OK;
-    if (consens_future_is_done(*future)) {
+    if (watch->has_missed) {
+        log_message("consens watch: the missed changes were compacted, or the cluster is "
+                    "new, and the watch cannot tell which keys were deleted. Discard "
+                    "what it has reported, and list the present keys with --since 0");
+        code = CLI_NOT_APPLIED;
+    } else if (consens_future_is_done(*future)) {
         code = remote_check(watch->remote, consens_future_get(*future));
     } else {
         if (ferror(stdout) == 0) {

@@ -125,9 +125,10 @@ bool watch_queue_reset(struct watch_queue *queue)
 {
     struct watch_queue_key *key = NULL;
     forget_taken(queue);
-    bool knows_all = !queue->is_partial;
+    if (queue->is_partial) {
+        return false;
+    }
     queue->is_reset = true;
-    queue->is_partial = false;
     TAILQ_FOREACH(key, &queue->reported, links)
     {
         key->is_listed = false;
@@ -136,7 +137,7 @@ bool watch_queue_reset(struct watch_queue *queue)
     {
         key->is_listed = false;
     }
-    return knows_all;
+    return true;
 }
 
 static void

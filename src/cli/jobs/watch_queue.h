@@ -25,7 +25,7 @@ struct watch_queue {
     size_t waiting_bytes;
     size_t key_count;
     size_t keys_max;   // limit on remembered names
-    bool is_partial;   // names were forgotten since the last reset
+    bool is_partial;   // names were forgotten
     bool is_reset;     // until the next watch_queue_sync()
     uint64_t complete; // all changes up to it were put; set by the caller
 };
@@ -47,7 +47,7 @@ void watch_queue_fini(struct watch_queue *queue);
 void watch_queue_remember(struct watch_queue *queue, struct cs_view key);
 void watch_queue_put(struct watch_queue *queue, const struct change *change);
 /* Starts a resync: the caller puts every existing key, then calls watch_queue_sync(). False: some
- * names were forgotten, so their deletes cannot be reported. */
+ * names were forgotten, so their deletes could not be reported, and no resync has started. */
 bool watch_queue_reset(struct watch_queue *queue);
 /* Ends a resync: queues a delete at this revision for each remembered key that was not put. */
 void watch_queue_sync(struct watch_queue *queue, uint64_t revision);

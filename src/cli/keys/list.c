@@ -316,7 +316,10 @@ print_keys(struct remote *remote, struct key_scan *scan, struct list_output *lis
     if (code == CLI_OK && listing->code == CLI_OK) {
         end_group(listing);
         if (listing->is_marked && listing->keys > 1) {
-            put_mark(listing, IMPORT_LAST_MARK);
+            char mark[sizeof IMPORT_MARK IMPORT_COUNT_END + 20];
+            (void)snprintf(mark, sizeof mark, IMPORT_MARK "%llu" IMPORT_COUNT_END,
+                           (unsigned long long)listing->keys);
+            put_mark(listing, mark);
         }
         write_out(listing);
     }

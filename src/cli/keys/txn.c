@@ -52,22 +52,6 @@ static consens_request_t *build(const struct remote *remote,
     return parts[0];
 }
 
-/* print_text() would escape the key of such an add, and the result could name another key. */
-static bool check_keys(const struct remote *remote, const struct branches *branches)
-{
-    for (uint32_t i = 0; !remote->is_json && i < branches->total.operation_count; i++) {
-        const struct operation *step = &branches->operations[i];
-        if (step->number == OP_ADD && escape_safe_bytes(step->key) < step->key.bytes) {
-            log_message(
-                "consens txn: a line cannot hold a key with the prefix \"%s\", so "
-                "nothing was written; use --json",
-                console_show_key(step->key).text);
-            return false;
-        }
-    }
-    return true;
-}
-
 /* NULL: the text is invalid, and an error was printed. */
 static consens_request_t *read_txn(const struct remote *remote, struct cs_view text)
 {
@@ -79,7 +63,7 @@ static consens_request_t *read_txn(const struct remote *remote, struct cs_view t
     static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
     if (in_json_read(text, &packed, reason) &&
         txn_unpack(view_of_buffer(&packed), storage, &branches, reason)) {
-        request = check_keys(remote, &branches) ? build(remote, &branches) : NULL;
+        request = build(remote, &branches);
     } else {
         log_message("consens txn: %s", reason);
     }
@@ -145,14 +129,9 @@ static void print_text(const struct remote *remote, const struct consens_answer 
     for (uint32_t i = 0; i < answer->result_count; i++) {
         const struct consens_result *result = answer->results[i];
         const char *word = consens_code_word(result->code);
-        struct cs_view value = view_of(result->value, result->value_bytes);
         buffer_append(&out, word, strlen(word));
         buffer_append(&out, " ", result->value != NULL);
-        if (escape_safe_bytes(value) == value.bytes) {
-            buffer_append(&out, value.data, value.bytes); // backslashes are not escaped
-        } else {
-            escape_append(&out, value);
-        }
+        escape_append(&out, view_of(result->value, result->value_bytes));
         put_items(&out, result);
         buffer_append(&out, "\n", 1);
     }

@@ -24,10 +24,10 @@ const OWNERS_SHOWN = 3;
 const NEWLINE = 0x0a;
 
 /**
- * Ends the line whose newline is at `end` with the mark by which `consens import` notices a cut file.
+ * Ends the line whose newline is at `end` with the mark by which `consens import` notices missing lines.
  * @param {Blob} lines
  * @param {number} end
- * @param {'first' | 'last'} name
+ * @param {string} name
  */
 function mark(lines, end, name) {
   return new Blob([lines.slice(0, end - 1), `, "export":"${name}"}`, lines.slice(end)]);
@@ -96,7 +96,8 @@ async function readPages(prefix, onProgress, signal) {
     firstEnd ||= body.indexOf(NEWLINE);
     if (!/rel="next"/.test(headers.get('Link') ?? '')) {
       const lines = new Blob(pages);
-      const file = progress.count > 1 ? mark(mark(lines, lines.size - 1, 'last'), firstEnd, 'first') : lines;
+      const last = `${progress.count} keys`;
+      const file = progress.count > 1 ? mark(mark(lines, lines.size - 1, last), firstEnd, 'start') : lines;
       return { ...progress, file, ties };
     }
     onProgress(progress);

@@ -154,7 +154,7 @@ carry_over() { # FILE NODE: writes the keys of the backup that the node's cluste
     is "the keys of $1 are imported" '0 0' "${PIPESTATUS[*]}"
 }
 
-keys_of_backup() { consens export --from "$1" | sed 's/, "export":"[a-z]*"//'; }
+keys_of_backup() { consens export --from "$1" | sed 's/, "export":"[^"]*"//'; }
 differ_in() { # FILE FILE KEYS: the exports of two backups
     is 'the comparison shows the writes of each side' "$3" \
         "$(diff <(keys_of_backup "$1") <(keys_of_backup "$2") | grep '^[<>]' | cut -d'"' -f4 | sort | xargs)"

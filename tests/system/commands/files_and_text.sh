@@ -13,7 +13,7 @@ run() {
     code=$?
     err=$(cat "$work/err")
 }
-contents() { "$consens" export "$1" | sed 's/,"revision.*"version":[0-9]*//; s/, "export":"[a-z]*"//' | tr -d '"\n'; }
+contents() { "$consens" export "$1" | sed 's/,"revision.*"version":[0-9]*//; s/, "export":"[^"]*"//' | tr -d '"\n'; }
 
 # ---- import
 run import <<'END'
@@ -50,7 +50,7 @@ is '... and so does the command' '0 updated' "$code $out"
 run txn <<<'{"then":[["put","t","a\\b",{"prev":true}],["incr","n",-2.0]]}'
 is 'txn prints a line for each operation' $'updated one\\ntwo\ncreated -2' "$out"
 run txn <<<'{"then":[["delete","t",{"prev":true}]]}'
-is '... and plain text as it is' 'deleted a\b' "$out"
+is '... and escapes a backslash' 'deleted a\\b' "$out"
 printf '{\0}\0' >"$work/wide"
 for command in import txn; do
     run "$command" "$work/wide"

@@ -29,12 +29,14 @@ for lines in 1 2 3; do
 done
 refused 'a cut export before a whole one' 'cut' < <(head -n 2 whole && cat whole)
 is '... unless that is accepted' '0 2 keys' "$(head -n 2 whole | outcome --allow-partial)"
-is 'grep may remove a key' '0 3 keys' "$(grep -v app/b whole | outcome)"
-is '... or select some' '0 2 keys' "$(grep 'app/[bd]' whole | outcome)"
+refused 'an export without its start' 'first line is missing.*--allow-partial' < <(tail -n 2 whole)
+refused '... or without a key in between' 'has 3 keys, but its last line says 4' < <(grep -v app/b whole)
+is '... unless that is accepted' '0 2 keys' "$(grep 'app/[bd]' whole | outcome --allow-partial)"
+is 'an export of release 0.11.0' '0 4 keys' "$(sed 's/"start"/"first"/; s/"4 keys"/"last"/' whole | outcome)"
 is 'jq may remove the last key' '0 3 keys' "$(jq -c 'select(.key != "app/d")' whole | outcome)"
-is 'the order does not matter' '0 4 keys' "$(tac whole | outcome)"
+is 'the reverse order does not matter' '0 4 keys' "$(tac whole | outcome)"
 is 'nor do the line ends of Windows' '0 4 keys' "$(sed 's/$/\r/' whole | outcome)"
-is 'a file without marks' '0 2 keys' "$(sed 's/, "export":"[a-z]*"//' whole | head -n 2 | outcome)"
+is 'a file without marks' '0 2 keys' "$(sed 's/, "export":"[^"]*"//' whole | head -n 2 | outcome)"
 is 'the output of get --json' '0 1 keys' "$(c get app/a --json | outcome)"
 refused 'empty input' 'empty.*--allow-empty' </dev/null
 is '... unless that is accepted' '0 0 keys' "$(outcome --allow-empty </dev/null)"
