@@ -278,6 +278,10 @@ static void maybe_ask_for_leader(struct world *world, struct node *node, uint32_
 
 void clients_deliver(struct world *world, struct node *node, uint32_t index)
 {
+    if (promises_is_client(index)) {
+        promises_deliver(world, node, index);
+        return;
+    }
     if (etcd_is_client(index)) {
         etcd_deliver(world, node, index);
         return;
@@ -399,6 +403,10 @@ void clients_answer(struct world *world,
     }
     if (watchers_is_one(id)) {
         watchers_take_end(world, node, id, reply);
+        return;
+    }
+    if (promises_is_client(id)) {
+        promises_take(world, node, id, reply);
         return;
     }
     if (etcd_is_client(id)) {

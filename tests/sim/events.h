@@ -38,6 +38,7 @@ enum sim_event_kind {
     SIM_CUT,         // a node's log begins later, or loses an old file; argument = life
     SIM_TOKEN,       // a call with a token
     SIM_ETCD,        // a call in the world of etcd's API
+    SIM_PROMISE,     // the world of promises; argument = a call to send, or 0
     SIM_EVENT_KINDS,
 };
 

@@ -79,6 +79,18 @@ void ledger_note_record(struct ledger *ledger, struct cs_view bytes)
     }
 }
 
+const struct paxos_entry *ledger_entry(struct ledger *ledger,
+                                       cs_slot slot,
+                                       struct paxos_digest chain,
+                                       struct cs_view *out_payload)
+{
+    const struct logged_entry *logged = find_entry(ledger, slot, chain);
+    CHECK(logged != nullptr);
+    *out_payload =
+        view_of(ledger->payloads.data + logged->payload_at, logged->entry.payload_bytes);
+    return &logged->entry;
+}
+
 /* ---- states ---- */
 
 uint64_t ledger_name(const struct command *command)
@@ -90,9 +102,9 @@ uint64_t ledger_name(const struct command *command)
                : digest_128(parts, sizeof parts, 0).low;
 }
 
-static void apply(struct ledger *ledger, const struct logged_entry *logged)
+static void
+apply(struct ledger *ledger, const struct paxos_entry *entry, struct cs_view payload)
 {
-    const struct paxos_entry *entry = &logged->entry;
     struct model model;
     struct reader reader;
     struct command_origin origin;
@@ -104,8 +116,6 @@ static void apply(struct ledger *ledger, const struct logged_entry *logged)
     if (model_expire(&model, entry->time_ms)) {
         buffer_append(&ledger->states, &model, sizeof model);
     }
-    struct cs_view payload =
-        view_of(ledger->payloads.data + logged->payload_at, entry->payload_bytes);
     if (level_unpack(payload, &level)) {
         ledger->level = level > ledger->level ? level : ledger->level;
         return;
@@ -131,10 +141,10 @@ void ledger_advance(struct world *world)
     const struct shadow_log *chosen = &world->judge.chosen;
     while (ledger->applied < chosen->length) {
         cs_slot slot = ++ledger->applied;
-        const struct logged_entry *logged =
-            find_entry(ledger, slot, shadow_chain(chosen, slot));
-        CHECK(logged != NULL);
-        apply(ledger, logged);
+        struct cs_view payload;
+        const struct paxos_entry *entry =
+            ledger_entry(ledger, slot, shadow_chain(chosen, slot), &payload);
+        apply(ledger, entry, payload);
         if (ledger->writes.bytes > 0 && ledger->level < LEVEL_BASE) {
             report_fail(world, "K3", NULL, slot, NO_BALLOT,
                         "a command precedes the cluster level");

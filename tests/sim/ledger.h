@@ -36,6 +36,11 @@ void ledger_reset(struct ledger *ledger);
 void ledger_fini(struct ledger *ledger);
 /* A node hands a record to its log. */
 void ledger_note_record(struct ledger *ledger, struct cs_view bytes);
+/* The entry that some node has logged with this slot and chain. Valid until the next record. */
+const struct paxos_entry *ledger_entry(struct ledger *ledger,
+                                       cs_slot slot,
+                                       struct paxos_digest chain,
+                                       struct cs_view *out_payload);
 /* Applies the slots that were chosen since the last call. Earlier pointers become invalid. */
 void ledger_advance(struct world *world);
 

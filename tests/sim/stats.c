@@ -138,6 +138,9 @@ static void print_outages(const struct stats *stats)
     row("tolerance", name, stats->tolerance[TOLERANCE_SAW_##NAME]);
     TOLERANCE_SIGHTS(X)
 #undef X
+#define X(NAME, name, ...) row("promises", name, stats->promises[PROMISE_SAW_##NAME]);
+    PROMISE_SIGHTS(X)
+#undef X
 }
 
 /* The bucket within which `permille` of them lie. */

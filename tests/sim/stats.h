@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "sim/etcd.h"
 #include "sim/members.h"
+#include "sim/promises.h"
 #include "sim/swarm.h"
 #include "sim/tolerance.h"
 #include "sim/workload.h"
@@ -51,6 +52,7 @@ struct stats {
     uint64_t token_calls_revoked;     // refused, after their token had been added
     uint64_t token_calls_overtaken;   // ... and sent before its removal was acknowledged
     uint64_t etcd[ETCD_SIGHT_COUNT];
+    uint64_t promises[PROMISE_SIGHT_COUNT];
     uint64_t members[MEMBERS_SIGHT_COUNT];
     uint64_t change_pause_most_us; // the slowest write during a change without faults
     uint64_t tolerance[TOLERANCE_SIGHT_COUNT];

@@ -82,6 +82,7 @@ struct swarm_options {
     bool is_distant;       // links are long or thin in every seed, not in an eighth
     bool has_tokens;       // clients use them in every seed, not in an eighth
     bool has_etcd;         // the world of etcd's API
+    bool has_promises;     // the world of promises
     bool has_snapshots;    // they are made in every seed, not in a third
     uint32_t heartbeat_ms; // the setting server/heartbeat; 0: the timers of the world
 };

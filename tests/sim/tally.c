@@ -160,6 +160,10 @@ void tally_print(const struct stats *stats)
     line("etcd", name, stats->etcd[ETCD_SAW_##NAME], "must", words);
     ETCD_SIGHTS(X)
 #undef X
+#define X(NAME, name, words)                                                             \
+    line("promises", name, stats->promises[PROMISE_SAW_##NAME], "must", words);
+    PROMISE_SIGHTS(X)
+#undef X
 #define X(NAME, name, need, words)                                                       \
     line("members", name, stats->members[MEMBERS_SAW_##NAME], need, words);
     MEMBERS_SIGHTS(X)

@@ -211,6 +211,7 @@ void variant_print(const struct variant *variant,
            options->has_tokens ? " --tokens" : "", options->has_damage ? " --damage" : "",
            options->has_snapshots ? " --snapshots" : "");
     append(&out, "%s", options->has_etcd ? " --etcd" : "");
+    append(&out, "%s", options->has_promises ? " --promises" : "");
     append_number(&out, "--heartbeat", options->heartbeat_ms);
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);

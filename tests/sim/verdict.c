@@ -342,8 +342,8 @@ void history_judge(struct world *world)
 {
     struct history *history = &world->history;
     if (world->swarm.has_etcd) {
-        etcd_judge(world); // its writes are not in this history
-    } else {
+        etcd_judge(world);                   // its writes are not in this history
+    } else if (world->promises == nullptr) { // nor are those of that world
         judge_gaps(world);
     }
     folders_judge(world);

@@ -62,6 +62,7 @@ void world_destroy(struct world **world_slot)
     times_fini(&world->times);
     watchers_fini(world);
     etcd_fini(&world->etcd);
+    promises_destroy(&world->promises);
     buffer_fini(&world->names.branches);
     buffer_fini(&world->scratch);
     free(world);
@@ -93,8 +94,9 @@ bool world_run(struct world *world, uint64_t seed, bool is_tracing)
     }
     end_processes(world);
     world->stats->seeds++;
-    world->stats->main_worlds += !world->swarm.has_etcd;
-    world->stats->timed_worlds += !world->swarm.has_etcd && world->swarm.is_timed;
+    const bool is_main = !world->swarm.has_etcd && world->promises == nullptr;
+    world->stats->main_worlds += is_main;
+    world->stats->timed_worlds += is_main && world->swarm.is_timed;
     world->stats->simulated_us += world->now_us;
     world->stats->events += world->event_count;
     world->stats->sizes[world->swarm.node_count]++;
@@ -139,6 +141,7 @@ static void reset(struct world *world, uint64_t seed)
     random_init(&world->watch_random, seed, 15);
     random_init(&world->token_random, seed, 16);
     events_clear(&world->events);
+    promises_reset(world, seed);
     network_reset(world);
     judge_reset(&world->judge);
     history_reset(&world->history);
@@ -260,6 +263,9 @@ static void happen(struct world *world, const struct sim_event *event)
     case SIM_ETCD:
         etcd_act(world);
         return;
+    case SIM_PROMISE:
+        promises_act(world, event->argument);
+        return;
     case SIM_CANCEL:
         options_cancel(world, (uint32_t)event->argument);
         return;
@@ -318,7 +324,8 @@ static bool end_seed(struct world *world)
         liveness->was_thin = is_thin; // clients that waited for nodes finish first
         return false;
     }
-    if (!liveness_end(world)) {
+    if ((world->promises != nullptr && !promises_judge_end(world)) ||
+        !liveness_end(world)) {
         return false;
     }
     judge_end(world);

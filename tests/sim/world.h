@@ -16,6 +16,7 @@
  *   watchers.c  clients that watch keys
  *   tokens.c    clients with tokens, and their admins
  *   etcd.h      clients of what etcd's API adds; ledger.c and model.c what they must get
+ *   promises.h  clients that mix locks, undo, erase, quotas and tokens, and their judges
  *   sessions.c  clients that write in sessions, and what must hold of those answers
  *   judge.c     invariants of the logs; claims.c of what is said in messages; recovery.c of
  *               what starts find
@@ -47,6 +48,7 @@
 #include "sim/keeping.h"
 #include "sim/logging.h"
 #include "sim/operators.h"
+#include "sim/promises.h"
 #include "sim/random.h"
 #include "sim/recovery.h"
 #include "sim/report.h"
@@ -373,6 +375,7 @@ struct world {
     struct random token_random;
     struct sim_tokens tokens;
     struct sim_etcd etcd;
+    struct promises *promises;             // nullptr in all other worlds
     struct etcd_term terms[PROCESSES_MAX]; // the last that each has sent
     struct sim_watcher watchers[WATCHERS_MAX];
     struct times times;

@@ -1,0 +1,158 @@
+/*
+ * promise_limits.c - judges quotas and the store's limit (I32), and refusals for lack of room (I33).
+ *
+ * The writes in flight beside a write are those that the log has between the last one that was
+ * acknowledged when it was sent, and itself.
+ */
+#include "sim/promise_state.h"
+
+#include "base/extremes.h"
+
+#include <inttypes.h>
+
+enum {
+    RESERVE_START_BYTES = STORE_BYTES - STORE_BYTES / 16,
+    OVERHEAD_BYTES = 256, // more than the store counts beside a key and its value
+};
+
+static const struct usage_step *steps_of(const struct promises *promises,
+                                         size_t *out_count)
+{
+    *out_count = promises->usage.bytes / sizeof(struct usage_step);
+    return (const void *)promises->usage.data;
+}
+
+static uint64_t count_asked(const struct command *command)
+{
+    return command->op.key.bytes + command->op.value.bytes + command->branches.bytes +
+           OVERHEAD_BYTES;
+}
+
+/* ---- bounds ---- */
+
+static bool add_item(void *context, const struct kv_item *item)
+{
+    uint64_t *bytes = context;
+    const bool is_own = view_begins_with(item->key, view_of_text("bound/"));
+    *bytes += is_own ? kv_growth_max(1, item->key.bytes + item->value.bytes) : 0;
+    return is_own;
+}
+
+/* Only this team writes below its prefix. Its shared keys and its leases come on top. */
+static uint64_t count_team_bytes(const struct kv *kv)
+{
+    uint64_t bytes = 0;
+    kv_walk_from(kv, view_of_text("bound/"), add_item, &bytes);
+    return bytes;
+}
+
+void promise_limits_judge_step(struct world *world, const struct promise_step *step)
+{
+    struct promises *promises = world->promises;
+    const struct kv *kv = promises->witness;
+    size_t count = 0;
+    const struct usage_step *steps = steps_of(promises, &count);
+    const struct usage_step now = {
+        .slot = step->slot,
+        .asked_bytes = steps[count - 1].asked_bytes +
+                       (step->command != nullptr ? count_asked(step->command) : 0),
+        .data_bytes = kv_bytes(kv) - kv_idempotency_bytes(kv)};
+    const uint64_t team_bytes = count_team_bytes(kv);
+    const uint64_t limit = promises_state_limit(world);
+    if (step->call != nullptr) {
+        const uint64_t in_flight =
+            now.asked_bytes - steps[step->call->acked_steps].asked_bytes;
+        if (team_bytes >
+            larger(promises->team_bytes_most, TEAM_QUOTA_BYTES + in_flight)) {
+            PROMISE_FAIL(world, "I32-quota", nullptr,
+                         "call %u takes a team to %" PRIu64
+                         " bytes, with a quota of %d and "
+                         "%" PRIu64 " in flight",
+                         promise_number(world, step->call), team_bytes, TEAM_QUOTA_BYTES,
+                         in_flight);
+        }
+        if (limit != 0 &&
+            now.data_bytes > larger(promises->data_bytes_most, limit + in_flight)) {
+            PROMISE_FAIL(world, "I32-store", nullptr,
+                         "call %u takes the store to %" PRIu64 " bytes, with a limit of "
+                         "%" PRIu64 " and %" PRIu64 " in flight",
+                         promise_number(world, step->call), now.data_bytes, limit,
+                         in_flight);
+        }
+    }
+    promises->team_bytes_most = larger(promises->team_bytes_most, team_bytes);
+    promises->data_bytes_most = larger(promises->data_bytes_most, now.data_bytes);
+    promises->data_bytes_least =
+        kv_idempotency_bytes(kv) == 0
+            ? now.data_bytes
+            : smaller(promises->data_bytes_least, now.data_bytes);
+    buffer_append(&promises->usage, &now, sizeof now);
+}
+
+/* ---- refusals ---- */
+
+/* All that the leader may have counted beside the data, because its outcome was still open. */
+static uint64_t count_open_bytes(const struct world *world,
+                                 const struct promise_call *call)
+{
+    const struct promises *promises = world->promises;
+    uint64_t bytes = 0;
+    for (uint32_t i = 1; i < promises->next_call; i++) {
+        const struct promise_call *other = &promises->calls[i];
+        const struct command *command = &other->request.command;
+        if (op_is_write(command->op.number) && other->sent_us != 0 &&
+            (other->ended_us == 0 || other->ended_us >= call->sent_us)) {
+            bytes +=
+                count_asked(command) + (command->once.bytes > 0 ? OVERHEAD_BYTES : 0);
+        }
+    }
+    return bytes;
+}
+
+static void judge_refusal(struct world *world,
+                          const struct node *node,
+                          const struct promise_call *call)
+{
+    const struct promises *promises = world->promises;
+    const uint32_t number = promise_number(world, call);
+    // Stored responses may take half of the room that the keys have left them.
+    const uint64_t responses_most = larger(
+        minus(RESERVE_START_BYTES, promises->data_bytes_least) / 2, STORE_BYTES / 32);
+    const uint64_t needed = promises->data_bytes_most + count_open_bytes(world, call);
+    if (call->caller == ACTOR_MODEST) {
+        PROMISE_FAIL(world, "I33-reserve", node,
+                     "call %u is refused, although its team has at most one small key",
+                     number);
+    } else if (needed + responses_most + STORE_BYTES / 32 < RESERVE_START_BYTES) {
+        PROMISE_FAIL(world, "I33-responses", node,
+                     "call %u is refused, although the data needs only %" PRIu64
+                     " bytes: responses take %" PRIu64,
+                     number, needed, kv_idempotency_bytes(promises->witness));
+    }
+    PROMISE_SAW(world, FULL);
+}
+
+void promise_limits_judge_response(struct world *world,
+                                   const struct node *node,
+                                   const struct promise_call *call,
+                                   const struct response *response)
+{
+    struct promises *promises = world->promises;
+    const enum cs_status status = response->result.status;
+    size_t count = 0;
+    const struct usage_step *steps = steps_of(promises, &count);
+    if (op_is_write(call->request.command.op.number) && response_is_result(status)) {
+        while (promises->acked_steps + 1 < count &&
+               steps[promises->acked_steps + 1].slot <= replica_applied(node->replica)) {
+            promises->acked_steps++;
+        }
+    }
+    if (status == CS_MEMORY_FULL) {
+        judge_refusal(world, node, call);
+    } else if (status == CS_QUOTA_EXCEEDED) {
+        PROMISE_SAW(world, QUOTA);
+    } else if (status == CS_CREATED && call->caller == ACTOR_MODEST &&
+               kv_bytes(promises->witness) > RESERVE_START_BYTES) {
+        PROMISE_SAW(world, MODEST);
+    }
+}

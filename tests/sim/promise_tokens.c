@@ -1,0 +1,358 @@
+/*
+ * promise_tokens.c - declares tokens, and judges their lifetimes by the true clock (I34).
+ *
+ * All declarations of one secret are equal, except that later ones may leave out its TTL and quota.
+ * So only token_set and a new secret may change when a token ends.
+ */
+#include "sim/promise_state.h"
+
+#include "base/extremes.h"
+#include "engine/kv/auth/users.h"
+#include "protocol/wire/user.h"
+#include "sim/machines.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    SHORT_TTL_MAX_MS = 3000,
+    CROWD_TTL_MS = 200,
+    CROWD_TEAMS = 17, // their children would overfill the table of users
+    CROWD_FIRST = ACTORS,
+    CROWD_END = CROWD_FIRST + 2 * CROWD_TEAMS,
+    LARGE_GRANTS = 31,
+    LARGE_PREFIX_BYTES = 1000,
+    SLACK_MS = 1000, // clocks that differ by no more are both right
+};
+
+#define DAY_MS ((uint64_t)24 * 3600 * 1000)
+
+/* ---- secrets ---- */
+
+static struct token_life *add_secret(struct promises *promises, const char *name)
+{
+    struct token_life *secret = &promises->secrets[promises->secret_count++];
+    (void)snprintf(secret->name, sizeof secret->name, "%s", name);
+    secret->ttl_ms = strchr(name, '/') != nullptr ? 90 * DAY_MS : 0;
+    return secret;
+}
+
+void promise_tokens_reset(struct promises *promises)
+{
+    static const char *const NAMES[ACTORS] = {
+        "anonymous", "root", "reader", "modest", "bound", "bound/main", "free"};
+    for (uint32_t i = 0; i < ACTORS; i++) {
+        (void)add_secret(promises, NAMES[i]);
+    }
+    promises->secrets[ACTOR_BOUND].quota_bytes = TEAM_QUOTA_BYTES;
+    for (uint32_t i = 0; i < 2 * CROWD_TEAMS; i++) {
+        char name[SECRET_NAME_BYTES];
+        (void)snprintf(name, sizeof name, i % 2 == 0 ? "crowd%u" : "crowd%u/x", i / 2);
+        struct token_life *secret = add_secret(promises, name);
+        secret->is_large = i % 2 == 1;
+        secret->ttl_ms = secret->is_large ? CROWD_TTL_MS : 0;
+    }
+    // In half of the seeds, the token that no longer fits is no child.
+    if (random_permille(&promises->random, 500)) {
+        *strchr(promises->secrets[CROWD_END - 1].name, '/') = '-';
+    }
+}
+
+struct token_digests promise_tokens_digests(uint32_t secret)
+{
+    return (struct token_digests){.hash = {'h', (uint8_t)secret},
+                                  .key = {'k', (uint8_t)secret}};
+}
+
+/* The secret that now has this name; 0: none. */
+static uint32_t find_secret(const struct promises *promises, struct cs_view name)
+{
+    uint32_t i = promises->secret_count - 1;
+    while (i > 0 && !(promises->secrets[i].exists &&
+                      view_is_text(name, promises->secrets[i].name))) {
+        i--;
+    }
+    return i;
+}
+
+/* ---- what is sent ---- */
+
+static void give_rights(struct world *world, uint32_t index, struct user *user)
+{
+    static const uint8_t PADDING[LARGE_PREFIX_BYTES + LARGE_GRANTS] = {'s', '/'};
+    const bool is_child = user_parent_name(user->name).bytes > 0;
+    user->may_delegate = !is_child;
+    user->grants[user->grant_count++] =
+        (struct grant){view_of_text("s/"), index >= ACTOR_BOUND && index < ACTORS};
+    if (index >= ACTOR_MODEST && index < ACTORS) {
+        const char *team = world->promises->secrets[index - is_child].name;
+        user->grants[user->grant_count++] =
+            (struct grant){promise_format(world, "%s/", team), true};
+    }
+    for (uint32_t i = 0; world->promises->secrets[index].is_large && i < LARGE_GRANTS;
+         i++) {
+        user->grants[user->grant_count++] =
+            (struct grant){view_of(PADDING, LARGE_PREFIX_BYTES + i), false};
+    }
+}
+
+static struct promise_call *declare(struct world *world, uint32_t caller, uint32_t index)
+{
+    const struct token_life *secret = &world->promises->secrets[index];
+    struct promise_call *call = promise_new_call(world, caller, 0);
+    struct cs_buffer value = {};
+    struct user user = {.name = view_of_text(secret->name),
+                        .digests = promise_tokens_digests(index),
+                        .replaces = !promise_one_in(world, 3)};
+    // An actor's token is never removed, so the declaration that omits its terms finds it.
+    if (!secret->exists || !promise_one_in(world, 3)) {
+        user.ttl_ms = secret->ttl_ms;
+        user.quota_bytes = secret->quota_bytes;
+    }
+    give_rights(world, index, &user);
+    user_pack(&value, &user);
+    call->secret = index;
+    call->ttl_ms = user.ttl_ms;
+    call->request.command.op = (struct operation){.number = OP_TOKEN_ADD,
+                                                  .key = user.name,
+                                                  .value = promise_keep(world, &value)};
+    return call;
+}
+
+bool promise_tokens_set_up(struct world *world)
+{
+    const struct promises *promises = world->promises;
+    // The reader's leases must not stop the modest team, even if no other one can write.
+    const uint32_t end = promises->hog == HOG_LEASES ? ACTOR_BOUND : ACTORS;
+    bool is_missing = false;
+    for (uint32_t i = ACTOR_READER; i < end; i++) {
+        if (!promises->secrets[i].exists && promise_one_in(world, 2)) {
+            (void)declare(world, ACTOR_ROOT, i);
+        }
+        is_missing = is_missing || !promises->secrets[i].exists;
+    }
+    return is_missing;
+}
+
+void promise_tokens_crowd(struct world *world)
+{
+    struct promises *promises = world->promises;
+    uint32_t next = CROWD_FIRST;
+    while (next < CROWD_END && promises->secrets[next].last_us != 0) {
+        next++;
+    }
+    // These are large, so only one is under way, and the last waits for the others to expire.
+    const struct promise_call *last = &promises->calls[promises->crowd_call];
+    const uint64_t pause_us = next == CROWD_END - 1 ? 2 * SECOND
+                              : last->is_answered   ? 0
+                                                    : SECOND / 2;
+    if (next < CROWD_END && world->now_us >= last->sent_us + pause_us) {
+        promises->crowd_call = promise_number(world, declare(world, ACTOR_ROOT, next));
+    }
+}
+
+static uint64_t draw_ttl_ms(struct world *world)
+{
+    return promise_one_in(world, 3)
+               ? 90 * DAY_MS
+               : random_between(&world->promises->random, 100, SHORT_TTL_MAX_MS);
+}
+
+static void set_ttl(struct world *world, struct promise_call *call)
+{
+    struct cs_buffer value = {};
+    call->ttl_ms = draw_ttl_ms(world);
+    user_pack_change(&value, &(struct user){.given = USER_TTL, .ttl_ms = call->ttl_ms});
+    call->request.command.op.number = OP_TOKEN_SET;
+    call->request.command.op.value = promise_keep(world, &value);
+}
+
+void promise_tokens_draw(struct world *world)
+{
+    static const char *const NAMES[] = {"team", "team/0", "team/1", "team/2"};
+    struct promises *promises = world->promises;
+    const uint32_t parent = find_secret(promises, view_of_text(NAMES[0]));
+    const char *name = NAMES[parent == 0 ? 0 : promise_draw(world, 4)];
+    const uint32_t present = find_secret(promises, view_of_text(name));
+    const uint32_t caller =
+        name != NAMES[0] && promise_one_in(world, 2) ? parent : ACTOR_ROOT;
+    const uint64_t kind = promise_draw(world, 16);
+    if (present == 0 || kind == 0) {
+        if (promises->secret_count < SECRETS_MAX) {
+            add_secret(promises, name)->ttl_ms = draw_ttl_ms(world);
+            (void)declare(world, caller, promises->secret_count - 1);
+        }
+    } else if (kind < 5) {
+        (void)declare(world, caller, present);
+    } else if (kind == 5 && promises->secrets[ACTOR_BOUND].exists) {
+        (void)declare(world, ACTOR_ROOT, ACTOR_BOUND);
+    } else if (kind < 8) {
+        struct promise_call *call = promise_new_call(world, caller, 0);
+        call->request.command.op =
+            (struct operation){.number = OP_TOKEN_RM, .key = view_of_text(name)};
+        if (!promise_one_in(world, 4)) {
+            set_ttl(world, call);
+        }
+    } else { // a read, and a write that needs no right
+        promise_new_call(world, present, 0)->request.command.op =
+            kind % 2 == 0
+                ? (struct operation){.number = OP_GET, .key = promise_key(KEY_A)}
+                : (struct operation){.number = OP_LEASE_REVOKE,
+                                     .lease = PROMISE_CALLS_MAX};
+    }
+}
+
+/* ---- the log ---- */
+
+static void begin_life(struct world *world,
+                       const struct promise_call *call,
+                       const struct user *user,
+                       struct token_life *secret)
+{
+    const bool is_child = strchr(secret->name, '/') != nullptr;
+    const uint64_t ttl_us = (call->ttl_ms == 0 && is_child ? DAY_MS : call->ttl_ms) * MS;
+    secret->earliest_us =
+        ttl_us != 0 ? minus(call->sent_us + ttl_us, SLACK_MS * MS) : NEVER;
+    secret->latest_us = ttl_us != 0 ? world->now_us + ttl_us + SLACK_MS * MS : NEVER;
+    secret->last_us = larger(secret->last_us, secret->latest_us);
+    secret->expires_ms = user->expires_ms;
+    const uint64_t expires_us =
+        user->expires_ms == 0 ? NEVER : minus(user->expires_ms * MS, WALL_US);
+    if (expires_us < secret->earliest_us || expires_us > secret->latest_us) {
+        PROMISE_FAIL(world, "I34-expiry", nullptr,
+                     "the token %s expires at %" PRIu64 " us, not between %" PRIu64
+                     " and %" PRIu64,
+                     secret->name, expires_us, secret->earliest_us, secret->latest_us);
+    }
+}
+
+static bool may_have_expired(const struct world *world, const struct token_life *secret)
+{
+    return secret->earliest_us <= world->now_us ||
+           (secret->parent != 0 &&
+            world->promises->secrets[secret->parent].earliest_us <= world->now_us);
+}
+
+/* True if the command removes the token or its parent, or gives one of them another secret. */
+static bool
+revokes(const struct world *world, const struct promise_step *step, uint32_t index)
+{
+    const struct token_life *secrets = world->promises->secrets;
+    const struct operation *op = step->branches.operations;
+    for (uint32_t i = index; step->command != nullptr && i != 0; i = secrets[i].parent) {
+        if (view_is_text(op->key, secrets[i].name) &&
+            (op->number == OP_TOKEN_RM ||
+             (op->number == OP_TOKEN_ADD && step->call->secret != i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void judge_terms(struct world *world, uint32_t index, const struct user *user)
+{
+    const struct token_life *secret = &world->promises->secrets[index];
+    if (user->expires_ms != secret->expires_ms) {
+        PROMISE_FAIL(world, "I34-declared", nullptr,
+                     "an equal declaration changes when the token %s expires",
+                     secret->name);
+    } else if (user->quota_bytes != secret->quota_bytes) {
+        PROMISE_FAIL(world, "I34-terms", nullptr, "the token %s has lost its quota",
+                     secret->name);
+    }
+}
+
+static void
+judge_secret(struct world *world, const struct promise_step *step, uint32_t index)
+{
+    struct promises *promises = world->promises;
+    struct token_life *secret = &promises->secrets[index];
+    const struct token_digests digests = promise_tokens_digests(index);
+    const struct user *user = kv_user_by_hash(promises->witness, digests.hash);
+    if (user == nullptr && secret->exists && !revokes(world, step, index)) {
+        if (!may_have_expired(world, secret)) {
+            PROMISE_FAIL(world, "I34-deleted", nullptr,
+                         "the token %s is deleted, although it has time left",
+                         secret->name);
+        }
+        world->stats->promises[PROMISE_SAW_CROWDED] += secret->is_large;
+    }
+    if (user != nullptr && !secret->exists) {
+        secret->parent = find_secret(promises, user_parent_name(user->name));
+        begin_life(world, step->call, user, secret);
+    } else if (user != nullptr && step->call != nullptr &&
+               view_is_text(step->command->op.key, secret->name)) {
+        if (step->command->op.number == OP_TOKEN_SET &&
+            step->response->result.status == CS_UPDATED) {
+            begin_life(world, step->call, user, secret);
+        }
+        world->stats->promises[PROMISE_SAW_REDECLARED] +=
+            step->call->secret == index && secret->latest_us < step->call->sent_us;
+    }
+    secret->exists = user != nullptr;
+    if (user != nullptr) {
+        judge_terms(world, index, user);
+    }
+}
+
+/* A token is refused for lack of room only if those that still have time leave none. */
+static void judge_full_table(struct world *world, const struct promise_call *call)
+{
+    const struct promises *promises = world->promises;
+    uint64_t bytes = call->request.command.op.value.bytes;
+    for (const struct user *user = kv_user_after(promises->witness, (struct cs_view){});
+         user != nullptr; user = kv_user_after(promises->witness, user->name)) {
+        const struct token_life *secret =
+            &promises->secrets[find_secret(promises, user->name)];
+        const bool is_dead = secret->parent != 0 && secret->latest_us < call->sent_us;
+        bytes += is_dead ? 0 : users_count_text_bytes(user);
+    }
+    if (bytes + 1024 < LIMIT_USERS_TEXT_BYTES) {
+        PROMISE_FAIL(world, "I33-children", nullptr,
+                     "the token %s is refused for the expired children of other teams",
+                     promises->secrets[call->secret].name);
+    }
+}
+
+void promise_tokens_judge_step(struct world *world, const struct promise_step *step)
+{
+    struct promises *promises = world->promises;
+    const uint32_t operation = step->command != nullptr ? step->command->op.number : 0;
+    if (!op_changes_users(operation) &&
+        kv_user_removals(promises->witness) == promises->user_removals) {
+        return;
+    }
+    promises->user_removals = kv_user_removals(promises->witness);
+    for (uint32_t i = ACTOR_READER; i < promises->secret_count; i++) {
+        judge_secret(world, step, i);
+    }
+    if (operation == OP_TOKEN_ADD && step->response->result.status == CS_TOO_MANY) {
+        judge_full_table(world, step->call);
+    }
+}
+
+/* ---- responses ---- */
+
+void promise_tokens_judge_response(struct world *world,
+                                   const struct node *node,
+                                   const struct promise_call *call,
+                                   const struct response *response)
+{
+    const struct promises *promises = world->promises;
+    const struct token_life *secret = &promises->secrets[call->caller];
+    world->stats->promises[PROMISE_SAW_WRONG_CLOCK] +=
+        op_changes_users(call->request.command.op.number) &&
+        promises->clock_errors_us[node->index] != 0;
+    if (call->caller < ACTORS ||
+        (secret->last_us >= call->sent_us &&
+         (secret->parent == 0 ||
+          promises->secrets[secret->parent].last_us >= call->sent_us))) {
+        return;
+    }
+    if (response_is_result(response->result.status)) {
+        PROMISE_FAIL(world, "I34-served", node,
+                     "call %u is served, although the token %s had expired",
+                     promise_number(world, call), secret->name);
+    }
+    PROMISE_SAW(world, LAPSED);
+}
