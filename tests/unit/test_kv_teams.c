@@ -221,8 +221,27 @@ neither_keys_nor_responses_of_one_team_take_the_last_of_the_store(void **state)
             log_capacity(STORE_BYTES);
         } while (put(pay, number++) != CS_OVERLOADED);
         assert_true(kv_bytes(kv) < (uint64_t)STORE_BYTES / 32 * 31);
-        assert_true(fill(web) > 50);
+        const uint64_t held_bytes = kv->idempotency.bytes;
+        (void)fill(web);
+        assert_true(kv->idempotency.bytes - held_bytes >= STORE_BYTES / 32 / 64);
     }
+}
+
+static void responses_take_at_most_half_of_the_room_below_the_reserve(void **)
+{
+    enum { STORE_BYTES = 4 << 20, ROOM_BYTES = STORE_BYTES / 16 * 3 };
+    static const uint8_t VALUE[1000];
+    for (uint64_t i = 0; kv_bytes(kv) < (uint64_t)STORE_BYTES / 4 * 3; i++) {
+        const struct operation operation = {.number = OP_PUT,
+                                            .key = view_of(&i, sizeof i),
+                                            .value = view_of(VALUE, sizeof VALUE)};
+        (void)apply(web, (struct command){.op = operation});
+    }
+    uint64_t number = 0;
+    do {
+        log_capacity(STORE_BYTES);
+    } while (put(pay, number++) != CS_OVERLOADED);
+    assert_in_range(kv->idempotency.bytes, ROOM_BYTES / 4, ROOM_BYTES / 2);
 }
 
 static void a_lower_capacity_leaves_the_small_holders_their_retries(void **state)
@@ -403,6 +422,7 @@ int main(void)
         TEST(the_responses_of_a_removed_child_still_count_for_its_team),
         TEST(two_busy_teams_end_up_with_equal_parts),
         TEST(neither_keys_nor_responses_of_one_team_take_the_last_of_the_store),
+        TEST(responses_take_at_most_half_of_the_room_below_the_reserve),
         TEST(a_lower_capacity_leaves_the_small_holders_their_retries),
         TEST(a_budget_of_4_gib_sustains_10000_keys_a_second),
         TEST(a_snapshot_in_slices_continues_like_its_source),

@@ -1,10 +1,9 @@
-/* Tokens that expire (U18), their children (U19), and rights that change (U20). */
+/* Tokens that expire (U18, U21, U23), their children (U19, U22), and changed rights (U20). */
 #include "base/level.h"
 #include "engine/kv/auth/token_commands.h"
 #include "engine/kv/state.h"
 #include "engine/replica/internal.h"
 #include "engine/service/access/new_users.h"
-#include "engine/service/results/token_list.h"
 #include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
 
@@ -16,20 +15,56 @@
 
 enum { HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
 
-static uint64_t start_ms; // Unix time at the rig's time 0
+static const int64_t YEAR_MS = (int64_t)365 * DAY_MS;
 
-static uint64_t wall_us(void)
+static uint64_t start_ms;    // Unix time at the rig's time 0
+static int64_t errors_ms[3]; // of each node's wall clock
+
+static uint64_t wall_us_of(uint32_t seat)
 {
-    return (start_ms + secure.nodes->now_ms) * 1000;
+    return (start_ms + secure.nodes->now_ms + (uint64_t)errors_ms[seat]) * 1000;
+}
+
+static uint64_t wall_us_of_n1(void)
+{
+    return wall_us_of(0);
+}
+
+static uint64_t wall_us_of_n2(void)
+{
+    return wall_us_of(1);
+}
+
+static uint64_t wall_us_of_n3(void)
+{
+    return wall_us_of(2);
+}
+
+static struct service *service_of(uint32_t seat)
+{
+    return secure.nodes->node[seat].service;
+}
+
+/* Sets all clocks, and lets the nodes tell each other. */
+static void set_time(uint64_t new_start_ms)
+{
+    const bool is_back = new_start_ms < start_ms;
+    start_ms = new_start_ms;
+    nodes_run(secure.nodes, is_back ? 2 * PEER_REPORTS_EVERY_MS + 250 : 250);
 }
 
 static int setup(void **state)
 {
+    static uint64_t (*const CLOCKS[])(void) = {wall_us_of_n1, wall_us_of_n2,
+                                               wall_us_of_n3};
     (void)secure_setup(state);
-    start_ms = UINT64_C(1800000000000); // 2027-01-15T08:00:00Z
+    start_ms = 0;
     for (uint32_t seat = 0; seat < 3; seat++) {
-        secure.nodes->node[seat].service->responder.callbacks.wall_us = wall_us;
+        errors_ms[seat] = 0;
+        service_of(seat)->responder.callbacks.wall_us = CLOCKS[seat];
+        service_of(seat)->peer_reports.wall_us = CLOCKS[seat];
     }
+    set_time(UINT64_C(1800000000000)); // 2027-01-15T08:00:00Z
     secure_add("pay",
                "{'write':['pay/'],'read':['pub/'],'monitor':true,'delegate':true}");
     secure_expect(
@@ -61,6 +96,20 @@ set(const char *caller, const char *name, const char *json, enum cs_status statu
     request.command.op.value = view_of_buffer(&value);
     secure_expect(request, status, "");
     buffer_fini(&value);
+}
+
+/* A token_add for this name, with the secret of another one. */
+static struct request
+with_new_secret(const char *caller, const char *name, const char *json)
+{
+    struct request request = secure_token_add(caller, "next", json);
+    request.command.op.key = view_of_text(name);
+    return request;
+}
+
+static void declare(const char *name, const char *json, enum cs_status status)
+{
+    secure_expect(secure_token_add("root", name, json), status, "");
 }
 
 static void
@@ -134,40 +183,205 @@ static void a_parents_expiry_ends_the_waits_of_its_child_on_all_nodes(void **sta
 static void a_child_lasts_a_day_and_then_frees_its_name(void **state)
 {
     (void)state;
-    const struct request again = secure_token_add("pay", "pay/ci", "{}");
-    start_ms += DAY_MS - 60000;
+    const struct request again = with_new_secret("pay", "pay/ci", "{}");
+    set_time(start_ms + DAY_MS - 60000);
     expect("pay/ci", OP_WHOAMI, "", CS_OK);
     secure_expect(again, CS_PRECONDITION, "rights differ");
-    start_ms += 60000;
+    set_time(start_ms + 60000);
     expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
     expect("pay", OP_WHOAMI, "", CS_OK);
+    secure_expect(secure_token_add("pay", "pay/ci", "{}"), CS_PRECONDITION,
+                  "has expired");
     secure_expect(again, CS_CREATED, "");
+    assert_int_equal(stored("pay/ci")->ttl_ms, DAY_MS);
 }
 
-static void a_wrong_clock_refuses_a_token_and_destroys_nothing(void **state)
+static void wrong_clocks_on_all_nodes_refuse_a_token_and_destroy_nothing(void **state)
 {
     (void)state;
     const uint64_t right_ms = start_ms;
-    start_ms = 0;
+    set_time(0);
     expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
-    start_ms = 2 * right_ms;
+    set_time(2 * right_ms);
     expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
     expect("pay", OP_WHOAMI, "", CS_OK);
     secure_add("other", "{}");
-    start_ms = right_ms;
+    set_time(right_ms);
     expect("pay/ci", OP_WHOAMI, "", CS_OK);
 }
 
 static void declaring_a_token_again_does_not_extend_it(void **state)
 {
     (void)state;
-    const struct request declare = secure_token_add("root", "job", "{'ttl_ms':3600000}");
-    secure_expect(declare, CS_CREATED, "");
-    start_ms += HOUR_MS / 2;
-    secure_expect(declare, CS_OK, "");
-    start_ms += HOUR_MS / 2;
-    secure_expect(declare, CS_PRECONDITION, "has expired");
+    const struct request again = secure_token_add("root", "job", "{'ttl_ms':3600000}");
+    secure_expect(again, CS_CREATED, "");
+    set_time(start_ms + HOUR_MS / 2);
+    secure_expect(again, CS_OK, "");
+    set_time(start_ms + HOUR_MS / 2);
+    secure_expect(again, CS_PRECONDITION, "has expired");
     expect("job", OP_WHOAMI, "", CS_UNAUTHORIZED);
+}
+
+static void a_replacement_revives_no_expired_token(void **)
+{
+    static const char *const DECLARATIONS[] = {
+        "{'delegate':true,'ttl_ms':1000,'replace':true}",
+        "{'delegate':true,'replace':true}", "{'ttl_ms':5000,'replace':true}",
+        "{'ttl_ms':0,'replace':true}"};
+    declare("job", DECLARATIONS[0], CS_CREATED);
+    secure_add("job/ci", "{}");
+    nodes_run(secure.nodes, 1000);
+    for (size_t i = 0; i < sizeof DECLARATIONS / sizeof *DECLARATIONS; i++) {
+        secure_expect(secure_token_add("root", "job", DECLARATIONS[i]), CS_PRECONDITION,
+                      "token set --ttl");
+        expect("job", OP_WHOAMI, "", CS_UNAUTHORIZED);
+        expect("job/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
+    }
+    secure_expect(with_new_secret("root", "job", DECLARATIONS[1]), CS_PRECONDITION,
+                  "has expired");
+    secure_expect(with_new_secret("root", "job", DECLARATIONS[0]), CS_UPDATED, "");
+    expect("next", OP_WHOAMI, "", CS_OK);
+    assert_null(stored("job/ci"));
+}
+
+static void a_declaration_keeps_the_terms_that_it_does_not_name(void **)
+{
+    secure_add("job", "{}");
+    set("root", "job", "{'ttl_ms':3600000,'quota_bytes':5}", CS_UPDATED);
+    const uint64_t expires_ms = stored("job")->expires_ms;
+    declare("job", "{}", CS_OK);
+    declare("job", "{'replace':true}", CS_OK);
+    nodes_run(secure.nodes, 1100);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        kv_suspend_tokens(kv_of(seat));
+    }
+    declare("job", "{}", CS_UPDATED);
+    expect("job", OP_WHOAMI, "", CS_OK);
+    declare("job", "{'monitor':true,'replace':true}", CS_UPDATED);
+    declare("job", "{'ttl_ms':3600000,'replace':true}", CS_UPDATED);
+    secure_expect(with_new_secret("root", "job", "{'replace':true}"), CS_UPDATED, "");
+    assert_int_equal(stored("job")->expires_ms, expires_ms);
+    assert_int_equal(stored("job")->quota_bytes, 5);
+    declare("job", "{'ttl_ms':0,'quota_bytes':0,'replace':true}", CS_UPDATED);
+    assert_int_equal(stored("job")->expires_ms + stored("job")->quota_bytes, 0);
+}
+
+/* ---- wrong clocks ---- */
+
+static void
+expect_at(uint32_t seat, struct request request, enum cs_status status, const char *text)
+{
+    secure_await(secure_send(seat, request), status, text);
+}
+
+static struct request whoami(const char *name)
+{
+    return secure_request(name, OP_WHOAMI, "");
+}
+
+static void a_clock_that_jumps_ahead_deletes_and_prolongs_nothing(void **)
+{
+    const uint32_t seat = secure.follower;
+    errors_ms[seat] = YEAR_MS;
+    for (int round = 0; round < 2; round++) { // before the others notice it, and after
+        expect_at(seat, with_new_secret("pay", "pay/ci", "{}"), CS_PRECONDITION,
+                  "exists");
+        expect_at(seat, whoami("pay/ci"), CS_OK, "");
+        nodes_run(secure.nodes, 10000);
+    }
+    expect_at(seat, secure_token_add("pay", "pay/job", "{'ttl_ms':500}"), CS_CREATED, "");
+    nodes_run(secure.nodes, 500);
+    expect("pay/job", OP_WHOAMI, "", CS_UNAUTHORIZED);
+}
+
+static void a_clock_that_is_behind_accepts_no_expired_token(void **)
+{
+    const uint32_t seat = secure.follower;
+    uint64_t tickets[9];
+    errors_ms[seat] = -HOUR_MS;
+    hold_requests(tickets);
+    set("root", "pay", "{'ttl_ms':400}", CS_UPDATED);
+    nodes_run(secure.nodes, 450);
+    assert_ended(tickets, CS_UNAUTHORIZED);
+    expect_at(seat, whoami("pay"), CS_UNAUTHORIZED, "has expired");
+}
+
+static void the_clock_of_a_node_that_is_down_still_counts(void **)
+{
+    nodes_kill(secure.nodes, 3 - secure.leader - secure.follower);
+    errors_ms[secure.follower] = YEAR_MS;
+    nodes_run(secure.nodes, 20000);
+    expect_at(secure.leader, whoami("pay/ci"), CS_OK, "");
+    expect_at(secure.follower, whoami("pay/ci"), CS_OK, "");
+    expect_at(secure.follower, secure_token_add("pay", "pay/job", "{}"), CS_CREATED, "");
+    assert_in_range(stored("pay/job")->created_ms, start_ms, start_ms + HOUR_MS);
+}
+
+/* As after a start of that node. */
+static void forget_clocks(uint32_t seat)
+{
+    struct majority_clock *clock = &service_of(seat)->callers.clock;
+    memset(clock->peers, 0, sizeof clock->peers);
+}
+
+static void a_node_that_has_just_started_waits_for_the_clocks(void **)
+{
+    const uint32_t seat = secure.follower;
+    set("root", "web", "{'ttl_ms':1}", CS_UPDATED);
+    errors_ms[seat] = -HOUR_MS;
+    nodes_run(secure.nodes, 500);
+    forget_clocks(seat);
+    struct request requests[] = {whoami("web"), secure_token_add("pay", "pay/job", "{}")};
+    uint64_t tickets[2];
+    for (size_t i = 0; i < 2; i++) {
+        requests[i].timeout_ms = 5000;
+        tickets[i] = secure_send(seat, requests[i]);
+    }
+    nodes_run(secure.nodes, PEER_REPORTS_EVERY_MS);
+    assert_int_not_equal(nodes_status_of(secure.nodes, tickets[0]), CS_OK);
+    assert_true(stored("pay/job") == nullptr || stored("pay/job")->created_ms > start_ms);
+    errors_ms[seat] = 0;
+    nodes_run(secure.nodes, 500);
+    forget_clocks(seat);
+    requests[0].caller = whoami("pay/ci").caller;
+    tickets[0] = secure_send(seat, requests[0]);
+    nodes_run(secure.nodes, PEER_REPORTS_EVERY_MS);
+    secure_await(tickets[0], CS_OK, "");
+}
+
+static void two_clocks_that_disagree_start_no_ttl_but_revoke(void **)
+{
+    const uint32_t seat = secure.follower;
+    nodes_kill(secure.nodes, 3 - secure.leader - seat);
+    errors_ms[seat] = YEAR_MS;
+    forget_clocks(seat);
+    nodes_run(secure.nodes, PEER_REPORTS_EVERY_MS + 250);
+    expect_at(seat, whoami("pay/ci"), CS_TIMED_OUT, "what time");
+    expect_at(seat, with_new_secret("pay", "pay/ci", "{}"), CS_TIMED_OUT, "what time");
+    expect_at(seat, with_new_secret("root", "web", "{'replace':true}"), CS_UPDATED, "");
+    assert_int_equal(stored("web")->created_ms, 0);
+    expect_at(seat, secure_request("pay", OP_TOKEN_RM, "pay/ci"), CS_DELETED, "");
+}
+
+static void reports_that_arrive_late_prolong_no_token(void **)
+{
+    const uint32_t seat = secure.follower;
+    set("root", "web", "{'ttl_ms':1}", CS_UPDATED);
+    nodes_run(secure.nodes, 100);
+    for (uint32_t peer = 0; peer < 3; peer++) {
+        majority_clock_note(&service_of(seat)->callers.clock, peer, start_ms - HOUR_MS);
+    }
+    expect_at(seat, whoami("web"), CS_TIMED_OUT, "what time");
+}
+
+/* Its machine was paused: only its wall clock has advanced. */
+static void a_node_that_is_cut_off_also_heeds_its_own_clock(void **)
+{
+    const struct callers *callers = &service_of(secure.follower)->callers;
+    secure_cut_follower(true);
+    nodes_run(secure.nodes, PEER_REPORTS_STALE_MS + 1);
+    start_ms += DAY_MS;
+    assert_true(user_has_expired(stored("pay/ci"), callers_wall_ms(callers)));
 }
 
 /* ---- children ---- */
@@ -233,17 +447,34 @@ static void children_end_with_their_parent(void **state)
     assert_int_equal(kv_user_count(kv_of(secure.follower)), 3);
 }
 
-static void only_a_new_secret_of_the_parent_ends_its_children(void **state)
+static void each_replacement_of_the_parent_ends_its_children(void **state)
 {
     (void)state;
-    static const char READER[] = "{'read':['pay/'],'replace':true}";
-    secure_expect(secure_token_add("root", "pay", READER), CS_UPDATED, "");
-    expect("pay/ci", OP_GET, "pay/app/k", CS_NOT_FOUND);
-    expect("pay/ci", OP_PUT, "pay/app/k", CS_FORBIDDEN);
-    struct request rotation = secure_token_add("root", "next", READER);
-    rotation.command.op.key = view_of_text("pay");
-    secure_expect(rotation, CS_UPDATED, "");
+    uint64_t tickets[9];
+    hold_requests(tickets);
+    declare("pay",
+            "{'write':['pay/'],'read':['pub/'],'monitor':true,'delegate':true,"
+            "'replace':true}",
+            CS_OK);
+    assert_held(tickets);
+    declare("pay", "{'write':['pay/'],'delegate':true,'replace':true}", CS_UPDATED);
+    assert_ended(tickets, CS_UNAUTHORIZED);
     assert_null(stored("pay/ci"));
+}
+
+static void a_throttle_of_the_parent_holds_for_its_children(void **)
+{
+    struct brakes *brakes = &service_of(secure.leader)->brakes;
+    secure_add("pay-x", "{'read':['pay/']}");
+    assert_true(
+        brakes_set(brakes, &(struct brake_order){.caller = "pay", .seconds = 60}));
+    expect("pay/ci", OP_PUT, "pay/app/k", CS_OVERLOADED);
+    expect("pay-x", OP_GET, "pay/app/k", CS_NOT_FOUND);
+    const struct brake of_host = {.order.caller = "pay@10.0.0.1"};
+    assert_true(
+        brake_matches(&of_host, view_of_text("pay/ci"), view_of_text("10.0.0.1")));
+    assert_false(
+        brake_matches(&of_host, view_of_text("pay/ci"), view_of_text("10.0.0.2")));
 }
 
 static void after_a_restore_a_child_needs_both_confirmations(void **state)
@@ -374,98 +605,16 @@ static void the_list_has_the_origin_and_the_last_use_to_within_an_hour(void **st
     secure_send(secure.follower, secure_request("pay/ci", OP_WATCH, "pay/app/"));
     nodes_run(secure.nodes, 1100);
     secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T08:00:0");
-    start_ms += HOUR_MS / 2;
+    set_time(start_ms + HOUR_MS / 2);
     expect("pay/ci", OP_WHOAMI, "", CS_OK);
     nodes_run(secure.nodes, 1100);
     secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T08:00:0");
-    start_ms += HOUR_MS / 2; // only the open watch uses it
+    set_time(start_ms + HOUR_MS / 2); // only the open watch uses it
     nodes_run(secure.nodes, 1100);
     secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T09:00:0");
 }
 
-/* ---- limits and levels ---- */
-
-/* Each user has a TTL of a second, and one prefix of control characters. */
-static enum cs_status
-add_to(struct kv *kv, const char *name, size_t prefix_bytes, uint64_t now_ms)
-{
-    static uint8_t prefix[LIMIT_USER_PREFIX_BYTES];
-    struct user user = {.is_https_only = true, .ttl_ms = 1000, .created_ms = now_ms};
-    struct cs_buffer value = {0};
-    struct response response = {0};
-    memset(prefix, 1, sizeof prefix);
-    user.created_by = view_of(prefix, USER_ORIGIN_BYTES);
-    user.may_delegate = strchr(name, '/') == NULL;
-    user.grants[user.grant_count++] = (struct grant){view_of(prefix, prefix_bytes), true};
-    (void)snprintf((char *)user.digests.hash, CREDENTIAL_BYTES, "%s", name);
-    user_pack(&value, &user);
-    token_commands_apply(kv,
-                         &(struct operation){.number = OP_TOKEN_ADD,
-                                             .key = view_of_text(name),
-                                             .value = view_of_buffer(&value)},
-                         &response);
-    buffer_fini(&value);
-    return response.result.status;
-}
-
-/* Adds the users PREFIX0, PREFIX1 and so on, and returns how many fit. */
-static uint32_t fill(struct kv *kv, const char *prefix, size_t prefix_bytes)
-{
-    char name[CREDENTIAL_BYTES];
-    uint32_t count = 0;
-    enum cs_status status = CS_CREATED;
-    for (; status == CS_CREATED; count++) {
-        (void)snprintf(name, sizeof name, "%s%u", prefix, count);
-        status = add_to(kv, name, prefix_bytes, 1);
-    }
-    assert_int_equal(status, CS_TOO_MANY);
-    return count - 1;
-}
-
-static void no_parent_fills_the_table_for_others(void **state)
-{
-    (void)state;
-    struct kv *kv = kv_new();
-    char name[CREDENTIAL_BYTES];
-    for (uint32_t i = 0; i < 16; i++) {
-        (void)snprintf(name, sizeof name, "p%u", i);
-        assert_int_equal(add_to(kv, name, 0, 1), CS_CREATED);
-    }
-    assert_int_equal(fill(kv, "p0/", 0), LIMIT_USER_CHILDREN);
-    assert_int_equal(fill(kv, "p1/", 1024), 31);
-    for (uint32_t i = 2; i < 16; i++) {
-        (void)snprintf(name, sizeof name, "p%u/", i);
-        (void)fill(kv, name, 0);
-    }
-    assert_int_equal(fill(kv, "top", 0), LIMIT_USERS / 4);
-    assert_int_equal(add_to(kv, "p15/x", 0, 2000), CS_TOO_MANY); // others' stay a week
-    assert_int_equal(add_to(kv, "p15/x", 0, (uint64_t)8 * DAY_MS), CS_CREATED);
-    assert_int_equal(kv_user_count(kv), 16 + LIMIT_USERS / 4 + 1);
-    kv_destroy(&kv);
-}
-
-static void expired_children_make_room_for_a_sibling(void **state)
-{
-    (void)state;
-    struct kv *kv = kv_new();
-    assert_int_equal(add_to(kv, "p", 0, DAY_MS), CS_CREATED);
-    (void)fill(kv, "p/", 0);
-    assert_int_equal(add_to(kv, "p/x", 0, 1000), CS_TOO_MANY);
-    assert_int_equal(add_to(kv, "p/x", 0, 1001), CS_CREATED);
-    kv_destroy(&kv);
-}
-
-static void the_largest_list_fits_a_response(void **state)
-{
-    (void)state;
-    struct kv *kv = kv_new();
-    struct cs_buffer text = {0};
-    assert_true(fill(kv, "t", 120) > 4000);
-    token_list_write(kv, 0, &text);
-    assert_in_range(text.bytes, 3000000, LIMIT_CLIENT_ANSWER_BYTES - 4096);
-    buffer_fini(&text);
-    kv_destroy(&kv);
-}
+/* ---- levels ---- */
 
 static void at_level_6_nothing_new_is_logged(void **state)
 {
@@ -486,7 +635,8 @@ static void at_level_6_nothing_new_is_logged(void **state)
             CS_OLD_RELEASE);
         kv->level = LEVEL_BASE;
     }
-    new_users_stamp(callers, stored("web"), &plain, storage);
+    new_users_stamp(majority_clock_read(&callers->clock), callers, stored("web"), &plain,
+                    storage);
     assert_true(kv_level_needed(kv, &plain.command) <= LEVEL_BASE);
     callers_note_use(callers, stored("web"));
     assert_int_equal(callers->uses.count, 0);
@@ -522,23 +672,30 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TERMS_TEST(a_parents_expiry_ends_the_waits_of_its_child_on_all_nodes),
         TERMS_TEST(a_child_lasts_a_day_and_then_frees_its_name),
-        TERMS_TEST(a_wrong_clock_refuses_a_token_and_destroys_nothing),
+        TERMS_TEST(wrong_clocks_on_all_nodes_refuse_a_token_and_destroy_nothing),
         TERMS_TEST(declaring_a_token_again_does_not_extend_it),
+        TERMS_TEST(a_replacement_revives_no_expired_token),
+        TERMS_TEST(a_declaration_keeps_the_terms_that_it_does_not_name),
+        TERMS_TEST(a_clock_that_jumps_ahead_deletes_and_prolongs_nothing),
+        TERMS_TEST(a_clock_that_is_behind_accepts_no_expired_token),
+        TERMS_TEST(the_clock_of_a_node_that_is_down_still_counts),
+        TERMS_TEST(a_node_that_has_just_started_waits_for_the_clocks),
+        TERMS_TEST(two_clocks_that_disagree_start_no_ttl_but_revoke),
+        TERMS_TEST(reports_that_arrive_late_prolong_no_token),
+        TERMS_TEST(a_node_that_is_cut_off_also_heeds_its_own_clock),
+        TERMS_TEST(a_throttle_of_the_parent_holds_for_its_children),
         TERMS_TEST(a_child_gets_no_more_than_its_parent_has),
         TERMS_TEST(a_parent_manages_only_its_children),
         TERMS_TEST(a_change_with_an_old_fingerprint_is_refused),
         TERMS_TEST(a_certificate_names_no_child),
         TERMS_TEST(children_end_with_their_parent),
-        TERMS_TEST(only_a_new_secret_of_the_parent_ends_its_children),
+        TERMS_TEST(each_replacement_of_the_parent_ends_its_children),
         TERMS_TEST(after_a_restore_a_child_needs_both_confirmations),
         TERMS_TEST(narrowing_a_parent_ends_only_the_waits_that_need_the_right),
         TERMS_TEST(a_write_has_the_rights_of_the_state_that_it_is_applied_to),
         TERMS_TEST(a_new_right_works_on_a_node_that_lags),
         TERMS_TEST(a_lease_cannot_keep_a_key_that_its_token_has_lost),
         TERMS_TEST(the_list_has_the_origin_and_the_last_use_to_within_an_hour),
-        cmocka_unit_test(no_parent_fills_the_table_for_others),
-        cmocka_unit_test(expired_children_make_room_for_a_sibling),
-        cmocka_unit_test(the_largest_list_fits_a_response),
         TERMS_TEST(at_level_6_nothing_new_is_logged),
         cmocka_unit_test(a_client_sets_none_of_the_clusters_fields),
     };

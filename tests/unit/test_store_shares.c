@@ -131,12 +131,11 @@ static void a_disk_has_a_reserve_too(void **)
     assert_int_equal(put_new("web", 900), CS_CREATED);
 }
 
-static void the_only_writer_keeps_the_whole_store(void **)
+static void root_without_tokens_keeps_the_whole_store(void **)
 {
-    secure_expect(secure_request("root", OP_DELETE, "db/password"), CS_DELETED, "");
-    secure_add("prometheus", "{'monitor':true,'read':['web/']}");
+    secure_remove("web");
     set_limit(false);
-    assert_int_equal(fill("web"), CS_MEMORY_FULL);
+    assert_int_equal(fill("root"), CS_MEMORY_FULL);
     assert_in_range(kv_bytes(store()), LIMIT_BYTES - 100, LIMIT_BYTES + 100);
 }
 
@@ -238,6 +237,22 @@ static void leases_cannot_take_the_reserve(void **)
     assert_int_equal(put_new("web", 900), CS_CREATED);
 }
 
+static void a_readers_leases_leave_the_only_writer_a_step(void **)
+{
+    secure_expect(secure_request("root", OP_DELETE, "db/password"), CS_DELETED, "");
+    secure_add("reader", "{'read':['web/']}");
+    set_limit(false);
+    while (kv_bytes(store()) + LARGE_BYTES + 100 < RESERVE_START) {
+        assert_int_equal(put_new("web", LARGE_BYTES), CS_CREATED);
+    }
+    while (grant("reader") != CS_MEMORY_FULL) {
+    }
+    assert_true(shows(secure.leader, "root", OP_STATUS, " leases of etcd's API"));
+    secure_remove("reader");
+    assert_int_equal(put_new("web", 900), CS_CREATED);
+    assert_false(replica_lacks_room(replica_at(secure.leader)));
+}
+
 static enum cs_status
 put_as_account(struct caller caller, const char *prefix, size_t bytes)
 {
@@ -298,27 +313,59 @@ static void a_quota_counts_leases(void **)
     assert_int_equal(bytes_of("pay"), 0); // they have expired
 }
 
-/* Deletes pay/a, as often as `deletions` has it, and creates a key with 500 bytes. */
-static uint64_t send_move(const char *deletions, uint32_t number)
+/* Moves 500 bytes from pay/a to a new key, while another write puts pay/a back. */
+static enum cs_status race_a_move(uint32_t number)
 {
     char json[1024];
-    (void)snprintf(json, sizeof json, "{'then':[%s,['put','pay/b%u','%0500d']]}",
-                   deletions, number, 0);
-    return secure_send(secure.leader, secure_txn("pay", json));
+    (void)snprintf(json, sizeof json,
+                   "{'then':[['delete','pay/a'],['put','pay/b%u','%0500d']]}", number, 0);
+    const uint64_t move = secure_send(secure.leader, secure_txn("pay", json));
+    assert_int_equal(status_applied(await(send_put(secure.leader, "pay", "pay/a", 600))),
+                     CS_APPLIED_YES);
+    return await(move);
 }
 
-static void a_transaction_may_use_what_it_frees_only_once(void **)
+static void a_transaction_gets_no_credit_for_what_it_frees(void **)
 {
     add_pay();
     assert_int_equal(await(send_put(secure.leader, "pay", "pay/a", 600)), CS_CREATED);
-    assert_int_equal(await(send_put(secure.leader, "pay", "pay/s", 300)), CS_CREATED);
     assert_int_equal(fill("pay"), CS_QUOTA_EXCEEDED);
-    assert_int_equal(await(send_move("['delete','pay/s'],['delete','pay/s']", 0)),
+    assert_int_equal(race_a_move(1), CS_QUOTA_EXCEEDED);
+    assert_true(bytes_of("pay") <= 10000);
+}
+
+static void taking_over_a_key_of_another_team_is_growth(void **)
+{
+    add_pay();
+    assert_int_equal(await(send_put(secure.leader, "root", "pay/a", 6000)), CS_CREATED);
+    assert_int_equal(await(send_put(secure.leader, "root", "pay/b", 6000)), CS_CREATED);
+    const uint64_t first = send_put(secure.leader, "pay", "pay/a", 6000);
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/b", 6000)),
                      CS_QUOTA_EXCEEDED);
-    const uint64_t first = send_move("['delete','pay/a']", 1);
-    const uint64_t second = send_move("['delete','pay/a']", 2);
-    assert_int_equal(await(second), CS_QUOTA_EXCEEDED);
-    assert_int_equal(await(first), CS_OK);
+    assert_int_equal(await(first), CS_UPDATED);
+    struct request touch = secure_request("pay", OP_TOUCH, "pay/b");
+    touch.command.op.ttl_ms = 60000;
+    assert_int_equal(await(secure_send(secure.leader, touch)), CS_QUOTA_EXCEEDED);
+    assert_int_equal(await(send_put(secure.leader, "pay", "pay/b", 1000)), CS_UPDATED);
+    assert_true(bytes_of("pay") <= 10000);
+}
+
+static void a_new_leader_checks_the_writes_that_it_queued_as_a_follower(void **)
+{
+    uint64_t tickets[3] = {};
+    add_pay();
+    assert_int_equal(fill("pay"), CS_QUOTA_EXCEEDED);
+    const uint32_t former = secure.leader;
+    nodes_kill(secure.nodes, former);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        struct request request = secure_request("pay", OP_PUT, "pay/late");
+        request.command.op.value = view_of(VALUE, 3000);
+        request.timeout_ms = 5000;
+        tickets[seat] = seat != former ? secure_send(seat, request) : 0;
+    }
+    nodes_run(secure.nodes, 3000);
+    secure.leader = nodes_run_until_led(secure.nodes);
+    assert_int_equal(await(tickets[secure.leader]), CS_QUOTA_EXCEEDED);
     assert_true(bytes_of("pay") <= 10000);
 }
 
@@ -474,7 +521,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SECURE_TEST(a_filler_leaves_the_others_a_step_and_raises_no_alarm),
         SECURE_TEST(a_disk_has_a_reserve_too),
-        SECURE_TEST(the_only_writer_keeps_the_whole_store),
+        SECURE_TEST(root_without_tokens_keeps_the_whole_store),
         SECURE_TEST(root_can_be_the_filler),
         SECURE_TEST(a_small_filler_does_not_stop_the_largest_team),
         SECURE_TEST(a_new_leader_gives_no_new_allowance),
@@ -482,10 +529,13 @@ int main(void)
         SECURE_TEST(overwrites_in_flight_keep_nobody_out),
         SECURE_TEST(deleting_ends_the_reserve),
         SECURE_TEST(leases_cannot_take_the_reserve),
+        SECURE_TEST(a_readers_leases_leave_the_only_writer_a_step),
         ACCOUNTS_TEST(accounts_share_the_store_like_tokens),
         SECURE_TEST(a_quota_refuses_only_growth_on_every_node),
         SECURE_TEST(a_quota_counts_leases),
-        SECURE_TEST(a_transaction_may_use_what_it_frees_only_once),
+        SECURE_TEST(a_transaction_gets_no_credit_for_what_it_frees),
+        SECURE_TEST(taking_over_a_key_of_another_team_is_growth),
+        SECURE_TEST(a_new_leader_checks_the_writes_that_it_queued_as_a_follower),
         SECURE_TEST(a_lower_quota_deletes_nothing),
         SECURE_TEST(a_new_ttl_is_growth_and_a_renewal_is_not),
         SECURE_TEST(pipelined_writes_do_not_pass_a_quota),

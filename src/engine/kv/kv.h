@@ -245,11 +245,6 @@ bool kv_deletes(const struct kv *kv, const struct command *command);
 bool kv_stores(const struct kv *kv, const struct command *command);
 /* The number of bytes that the write would add to kv_bytes(). */
 uint64_t kv_growth(const struct kv *kv, const struct command *command);
-/*
- * The bytes of its own team's keys that a transaction deletes or shortens whenever it adds any: a
- * lower bound.
- */
-uint64_t kv_freed_bytes(const struct kv *kv, const struct command *command);
 /* An upper bound of the growth by `count` writes whose keys and values have `bytes` in total. */
 uint64_t kv_growth_max(uint64_t count, uint64_t bytes);
 struct cs_digest kv_digest(const struct kv *kv); // equal states have equal digests

@@ -2,12 +2,13 @@
 
 #include "base/extremes.h"
 #include "engine/kv/state.h"
+#include "engine/kv/store/teams.h"
 
 enum {
     // Of the state's limit. A quarter of 2.4 GiB, the limit with a budget of 4 GiB, holds the
     // responses of 11,000 puts a second with keys of 36 bytes.
     LARGEST_PART = 4,
-    // Responses always get this part, and never take the last one: new locks need it.
+    // Responses always get this part. It is half of the reserve, and new locks need the rest.
     SMALLEST_PART = 32,
     CHANGE_PART = 16, // of the capacity: a smaller change is not worth a slot
     IN_USE_PART = 4,  // the capacity does not matter while the table is emptier
@@ -20,8 +21,9 @@ static uint64_t find_capacity(const struct kv *kv, uint64_t state_bytes_max)
     }
     const uint64_t least = larger(state_bytes_max / SMALLEST_PART, 1);
     const uint64_t data_bytes = kv_bytes(kv) - kv->idempotency.bytes;
-    const uint64_t room = minus(state_bytes_max, least + data_bytes);
-    return larger(smaller(room, state_bytes_max / LARGEST_PART), least);
+    const uint64_t room =
+        minus(state_bytes_max, state_bytes_max / TEAMS_RESERVE_PART + data_bytes);
+    return larger(smaller(room / 2, state_bytes_max / LARGEST_PART), least);
 }
 
 uint64_t response_limit_choose(const struct kv *kv, uint64_t state_bytes_max)

@@ -230,6 +230,8 @@ struct write_item *write_quota_new_item(struct replica *replica,
                                         const struct command *command);
 void write_quota_end_item(struct replica *replica, struct write_item **item);
 void write_quota_flush(struct replica *replica);
+/* On a leader: checks the queued writes that this node has received as a follower (S18). */
+void write_quota_admit_queued(struct replica *replica);
 
 /* ---- snapshot_receiver.c: a snapshot from a peer ---- */
 

@@ -364,6 +364,7 @@ void replica_flush_writes(struct replica *replica)
         replica->inflight.slot_members |= 1u << replica->settings.core.member_index;
     }
     if (replica_is_candidate(replica)) {
+        write_quota_admit_queued(replica);
         renewals_note_queued(replica);
         maybe_jump(replica);
         if (!must_jump(replica)) {

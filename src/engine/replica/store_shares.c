@@ -4,16 +4,14 @@
 #include "base/extremes.h"
 #include "base/tree.h"
 #include "engine/kv/auth/accounts.h"
-#include "engine/kv/state.h"
+#include "engine/kv/store/teams.h"
 
 #include <stdlib.h>
 
 enum {
-    RESERVE_PART = 16, // of the limit
-    TIGHT_PART = 8,    // the status warns at a tenth, and names who has grown since this
+    TIGHT_PART = 8, // the status warns at a tenth, and names who has grown since this
     // A team takes at most three steps. Stored responses may take half of the reserve (X9).
     STEP_PART = 256,
-    COUNT_MS = 1000,
 };
 
 struct team_share {
@@ -61,7 +59,7 @@ static void maybe_remove(struct store_shares *shares, struct team_share *share)
 
 uint64_t store_shares_reserve_start(uint64_t bytes_max)
 {
-    return bytes_max - bytes_max / RESERVE_PART;
+    return bytes_max - bytes_max / TEAMS_RESERVE_PART;
 }
 
 /* A power of two, so that its multiples stay in place when a disk's limit varies. */
@@ -103,47 +101,13 @@ enter_zone(struct store_shares *shares, const struct kv *kv, enum store_zone hig
     shares->zone = higher;
 }
 
-static bool may_write(const struct user *user)
-{
-    for (uint32_t i = 0; i < user->grant_count; i++) {
-        if (user->grants[i].may_write) {
-            return true;
-        }
-    }
-    return user->is_admin;
-}
-
-/* Every secure cluster has root, so root counts only if it has keys. */
-static uint64_t count_root(const struct kv *kv)
-{
-    return kv_team_bytes(kv, view_of_text(USER_ROOT_NAME)) > 0 ? 1 : 0;
-}
-
-static bool has_several_teams(const struct kv *kv)
-{
-    const struct cs_view root = view_of_text(USER_ROOT_NAME);
-    uint64_t count = count_root(kv);
-    if (kv_auth_is_enabled(kv)) {
-        count += kv_account_count(kv) - (kv_account_by_name(kv, root) != NULL ? 1 : 0);
-    }
-    for (const struct user *user = kv_user_after(kv, (struct cs_view){});
-         user != NULL && count < 2; user = kv_user_after(kv, user->name)) {
-        count += user->parent == NULL && may_write(user) ? 1 : 0;
-    }
-    return count > 1 && kv_level(kv) >= LEVEL_AUTHORS;
-}
-
 void store_shares_update(struct store_shares *shares,
                          const struct kv *kv,
-                         uint64_t bytes_max,
-                         uint64_t now_ms)
+                         uint64_t bytes_max)
 {
-    const uint64_t users = kv_user_count(kv) + kv_auth_changes(kv) + count_root(kv);
-    if (users != shares->counted_users || now_ms >= shares->count_at_ms) {
-        shares->is_shared = has_several_teams(kv);
-        shares->counted_users = users;
-        shares->count_at_ms = now_ms + COUNT_MS;
-    }
+    // Auth needs the account root, which alone is no reason for a reserve.
+    shares->is_shared = kv_level(kv) >= LEVEL_AUTHORS && kv_has_teams(kv) &&
+                        (kv_user_count(kv) > 0 || kv_account_count(kv) > 1);
     shares->lowest_bytes =
         smaller(kv_bytes(kv), shares->has_watched ? shares->lowest_bytes : UINT64_MAX);
     shares->has_watched = true;
@@ -168,19 +132,17 @@ void store_shares_fini(struct store_shares *shares)
 
 /* ---- the ceilings ---- */
 
-uint64_t store_shares_pending_of(const struct store_shares *shares, struct cs_view team)
+static uint64_t pending_of(const struct store_shares *shares, struct cs_view team)
 {
     const struct team_share *share = share_tree_find(&shares->teams, team);
-    return team.bytes == 0 ? shares->pending_bytes
-           : share != NULL ? share->pending_bytes
-                           : 0;
+    return share != nullptr ? share->pending_bytes : 0;
 }
 
 uint64_t store_shares_bytes_of(const struct store_shares *shares,
                                const struct kv *kv,
                                struct cs_view team)
 {
-    return kv_team_bytes(kv, team) + store_shares_pending_of(shares, team);
+    return kv_team_bytes(kv, team) + pending_of(shares, team);
 }
 
 /* The team's bytes stay below it. */

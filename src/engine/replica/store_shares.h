@@ -28,11 +28,9 @@ struct store_shares { // all zero: empty
     uint64_t pending_bytes;  // of all charges
     struct cs_buffer in_log; // the charges that end with a slot, oldest first
     enum store_zone zone;
-    bool has_watched;       // store_shares_update() was called
-    uint64_t lowest_bytes;  // of the state since then
-    bool is_shared;         // several teams can write
-    uint64_t counted_users; // these two date `is_shared`
-    uint64_t count_at_ms;
+    bool has_watched;      // store_shares_update() was called
+    uint64_t lowest_bytes; // of the state since then
+    bool is_shared;        // there are several teams, so the reserve applies
 };
 
 struct growth_charge { // all zero: none
@@ -44,15 +42,12 @@ void store_shares_fini(struct store_shares *shares);
 /* Call it in each turn, once the node has caught up. `bytes_max` is the state's limit (S9). */
 void store_shares_update(struct store_shares *shares,
                          const struct kv *kv,
-                         uint64_t bytes_max,
-                         uint64_t now_ms);
+                         uint64_t bytes_max);
 
 /* The size of the state at which the reserve begins. */
 uint64_t store_shares_reserve_start(uint64_t bytes_max);
 /* In the reserve, each team can add at least this much. */
 uint64_t store_shares_step(uint64_t bytes_max);
-/* The pending growth of a team; for the empty one, that of all. */
-uint64_t store_shares_pending_of(const struct store_shares *shares, struct cs_view team);
 /* The bytes of a team, including its pending growth. */
 uint64_t store_shares_bytes_of(const struct store_shares *shares,
                                const struct kv *kv,

@@ -113,6 +113,7 @@ void write_queue_push(struct write_queue *queue, struct write_item *item)
     CHECK(item->state == WRITE_IDLE);
     item->state = WRITE_QUEUED;
     item->is_timed = false;
+    queue->may_have_unadmitted |= !item->is_admitted;
     TAILQ_INSERT_TAIL(&queue->items, item, in_queue);
     queue->bytes += item->command_bytes;
     if (item->is_foreign) {

@@ -35,6 +35,7 @@ struct write_item {
     bool is_small;              // it has the size of a spare item
     bool may_renew;             // kv_may_renew()
     bool is_timed;              // QUEUED on a leader: it has the limits below
+    bool is_admitted;           // this node, as a leader, has found space for it
     bool is_cancelled;          // write_item_cancel()
     struct paxos_ballot ballot; // SENT, PROPOSED: of the leader that received it
     uint32_t command_bytes;
@@ -51,7 +52,8 @@ struct write_item {
 
 struct write_queue {
     TAILQ_HEAD(write_items, write_item) items;
-    uint64_t bytes; // of all commands
+    uint64_t bytes;           // of all commands
+    bool may_have_unadmitted; // write_quota_admit_queued() resets it
     uint32_t own_count;
     uint32_t foreign_count;
     uint64_t foreign_bytes;

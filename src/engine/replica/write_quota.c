@@ -4,9 +4,11 @@
  *
  * The leader decides this before it queues a write. Applying never depends on a limit, or the
  * nodes' states would differ. Each write is charged with its growth until it is applied, so that
- * many cannot pass a limit together.
+ * many cannot pass a limit together. No write is credited with what it frees, because an undecided
+ * write may put that back (S18).
  */
 #include "base/extremes.h"
+#include "engine/kv/txn/growth.h"
 #include "engine/kv/txn/renewal.h"
 #include "engine/paxos/member_health.h"
 #include "engine/replica/internal.h"
@@ -20,9 +22,11 @@ enum {
 
 struct estimate {
     uint64_t bytes;       // that the write may add to the state
-    bool is_rough;        // an upper bound, far below all limits; the rest is then empty
+    bool is_rough;        // an upper bound, far below all limits; the team is then empty
     struct cs_view team;  // of its user
     uint64_t quota_bytes; // of that team; 0: none
+    uint64_t
+        team_bytes; // `bytes`, and under a quota the keys that it takes from other teams
 };
 
 const struct store_shares *replica_shares(const struct replica *replica)
@@ -70,10 +74,24 @@ static struct estimate estimate_growth(const struct replica *replica,
         command->op.key.bytes + command->op.value.bytes + command->branches.bytes);
     if (quota_bytes == 0 && replica->growth.shares.pending_bytes + bytes_max <=
                                 minus(start, kv_bytes(kv)) / 2) {
-        return (struct estimate){.bytes = bytes_max, .is_rough = true};
+        return (struct estimate){.bytes = bytes_max,
+                                 .is_rough = true,
+                                 .team_bytes = bytes_max};
     }
-    return (struct estimate){kv_growth(kv, command), false, kv_team_of(kv, command),
-                             quota_bytes};
+    const struct cs_view team = kv_team_of(kv, command);
+    const uint64_t bytes = kv_growth(kv, command);
+    return (struct estimate){bytes, false, team, quota_bytes,
+                             quota_bytes > 0 ? growth_of_team(kv, command, team) : bytes};
+}
+
+static struct growth_charge charge(struct replica *replica, const struct command *command)
+{
+    const struct estimate growth = estimate_growth(replica, command);
+    const uint64_t response_bytes =
+        command->once.bytes > 0 ? kv_growth_max(1, command->once.bytes + RESPONSE_BYTES)
+                                : 0;
+    return store_shares_charge(&replica->growth.shares, growth.team,
+                               growth.team_bytes + response_bytes);
 }
 
 struct write_item *write_quota_new_item(struct replica *replica,
@@ -81,12 +99,8 @@ struct write_item *write_quota_new_item(struct replica *replica,
                                         const struct command *command)
 {
     struct write_item *item = write_item_new(&replica->writes, origin, command);
-    struct estimate growth = estimate_growth(replica, command);
-    if (command->once.bytes > 0) {
-        growth.bytes += kv_growth_max(1, command->once.bytes + RESPONSE_BYTES);
-    }
-    item->charge =
-        store_shares_charge(&replica->growth.shares, growth.team, growth.bytes);
+    item->charge = charge(replica, command);
+    item->is_admitted = replica_is_candidate(replica); // by replica_check_space()
     return item;
 }
 
@@ -101,7 +115,7 @@ void write_quota_flush(struct replica *replica)
     store_shares_note_applied(&replica->growth.shares, replica->applied);
     if (replica_lag_ms(replica) != UINT64_MAX) {
         store_shares_update(&replica->growth.shares, replica->kv,
-                            replica_state_limit(replica).bytes_max, replica->now_ms);
+                            replica_state_limit(replica).bytes_max);
     }
 }
 
@@ -137,7 +151,7 @@ static enum cs_status check_growth(struct replica *replica, const struct command
     const struct store_shares *shares = &replica->growth.shares;
     const struct kv *kv = replica->kv;
     store_shares_note_applied(&replica->growth.shares, replica->applied);
-    struct estimate more = estimate_growth(replica, command);
+    const struct estimate more = estimate_growth(replica, command);
     if (more.is_rough) {
         return CS_OK;
     }
@@ -147,17 +161,13 @@ static enum cs_status check_growth(struct replica *replica, const struct command
         has_too_many_responses(replica, command, bytes, limit.bytes_max)) {
         return CS_MEMORY_FULL;
     }
-    if (more.bytes > 0) { // renewals and overwrites need no second walk of their keys
-        // Writes in flight may have counted on the same deletions, so their growth comes off first.
-        more.bytes = minus(more.bytes, minus(kv_freed_bytes(kv, command),
-                                             store_shares_pending_of(shares, more.team)));
+    if (more.quota_bytes > 0 && more.team_bytes > 0 &&
+        store_shares_bytes_of(shares, kv, more.team) + more.team_bytes >
+            more.quota_bytes) {
+        return CS_QUOTA_EXCEEDED;
     }
     if (more.bytes == 0) {
         return CS_OK;
-    }
-    if (more.quota_bytes > 0 &&
-        store_shares_bytes_of(shares, kv, more.team) + more.bytes > more.quota_bytes) {
-        return CS_QUOTA_EXCEEDED;
     }
     if (!store_shares_allow(shares, kv, limit.bytes_max, more.team, more.bytes)) {
         return CS_MEMORY_FULL;
@@ -167,6 +177,37 @@ static enum cs_status check_growth(struct replica *replica, const struct command
         return CS_MEMORY_FULL;
     }
     return CS_OK;
+}
+
+/* A refused write is not in flight, so it is certainly not applied. */
+static void admit(struct replica *replica, struct write_item *item)
+{
+    const struct command command = write_item_command(item);
+    store_shares_release(&replica->growth.shares, &item->charge);
+    const enum cs_status status = check_growth(replica, &command);
+    if (status == CS_OK) {
+        item->charge = charge(replica, &command);
+        item->is_admitted = true;
+        return;
+    }
+    write_queue_remove(&replica->writes, item);
+    replica->observer.write_refused(replica->observer.context, item->origin.request_id,
+                                    status);
+}
+
+void write_quota_admit_queued(struct replica *replica)
+{
+    while (replica->writes.may_have_unadmitted) {
+        replica->writes.may_have_unadmitted = false;
+        struct write_item *next = TAILQ_FIRST(&replica->writes.items);
+        while (next != nullptr) {
+            struct write_item *item = next;
+            next = TAILQ_NEXT(item, in_queue);
+            if (!item->is_admitted) {
+                admit(replica, item);
+            }
+        }
+    }
 }
 
 /*

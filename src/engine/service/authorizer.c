@@ -43,6 +43,10 @@ static const char UNKNOWN_NAME[] =
 static const char UNDECIDED[] =
     "this node cannot confirm at present whether the credential is valid: it may be new, "
     "or revoked. Nothing was applied; retry, or use another node";
+static const char NO_TIME[] =
+    "this node does not know at present what time a majority of the nodes has, and "
+    "tokens expire by that time. Nothing was applied; retry, or use another node. If it "
+    "lasts, start the nodes that are down, and correct the nodes' clocks";
 static const char REPLAYING[] =
     "this node has not yet caught up with its cluster, so it does not know the present "
     "keys and rights. Nothing was applied; retry, or use another node";
@@ -55,7 +59,7 @@ static const char *explain_denial(const struct authorizer *authorizer,
 {
     bool has_tokens = authorizer->settings->security != SERVICE_OPEN;
     if (kind == DENIAL_UNDECIDED) {
-        return UNDECIDED;
+        return callers_is_undated(authorizer->callers, caller) ? NO_TIME : UNDECIDED;
     }
     const char *lapse = callers_find_lapse(authorizer->callers, caller);
     if (lapse != NULL) {
@@ -194,9 +198,14 @@ bool authorizer_judge(const struct authorizer *authorizer,
         if (callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL) {
             return true;
         }
-        *out_status = has_passed ? CS_UNAUTHORIZED : CS_TIMED_OUT;
+        const bool is_undated =
+            callers_is_undated(authorizer->callers, &copy->request.caller);
+        *out_status = has_passed && !is_undated ? CS_UNAUTHORIZED : CS_TIMED_OUT;
     }
-    return has_passed || !can_decide(authorizer->replica);
+    // After a start, the barrier may pass just before the peers report their clocks.
+    const bool awaits_time = authorizer->settings->security != SERVICE_OPEN &&
+                             !majority_clock_read(&authorizer->callers->clock).is_known;
+    return (has_passed && !awaits_time) || !can_decide(authorizer->replica);
 }
 
 void authorizer_refuse(struct authorizer *authorizer,
@@ -418,6 +427,21 @@ static bool check_stranger(struct authorizer *authorizer,
     return false;
 }
 
+/* False: the write needs the time, and is postponed or refused for lack of it (U21). */
+static bool can_do_without_time(struct authorizer *authorizer,
+                                const struct requester *from,
+                                const struct request *request,
+                                enum attempt attempt)
+{
+    if (!new_users_needs_time(&request->command.op)) {
+        return true;
+    }
+    if (!await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS)) {
+        responder_refuse_text(authorizer->responder, from, CS_TIMED_OUT, NO_TIME);
+    }
+    return false;
+}
+
 static bool check_user(struct authorizer *authorizer,
                        struct requester *from,
                        struct request *request,
@@ -438,12 +462,18 @@ static bool check_user(struct authorizer *authorizer,
     bool must_confirm =
         bypasses_log(request) && user->is_admin && from->identity.root == 0;
     callers_note_use(authorizer->callers, user);
+    const bool changes_users = op_changes_users(request->command.op.number);
+    const struct majority_time now =
+        changes_users ? majority_clock_read(&authorizer->callers->clock)
+                      : (struct majority_time){};
     if ((must_confirm && !is_confirmed(authorizer, from, request, attempt)) ||
+        (changes_users && !majority_time_is_agreed(now) &&
+         !can_do_without_time(authorizer, from, request, attempt)) ||
         !check_rights(authorizer, from, request, user, attempt)) {
         return false;
     }
-    if (op_changes_users(request->command.op.number)) {
-        new_users_stamp(authorizer->callers, user, request, authorizer->stamped);
+    if (changes_users) {
+        new_users_stamp(now, authorizer->callers, user, request, authorizer->stamped);
     }
     return true;
 }

@@ -204,7 +204,9 @@ static void connect_access(struct service *service)
     service->callers.replica = replica;
     service->callers.settings = &service->settings;
     service->callers.storage = &service->storage;
-    login_tokens_init(&service->callers.logins, replica, &responder->callbacks,
+    service->callers.clock.replica = replica;
+    service->callers.clock.callbacks = &responder->callbacks;
+    login_tokens_init(&service->callers.logins, replica, &service->callers.clock,
                       service->settings.login_ttl_s);
     service->logins = (struct logins){.replica = replica,
                                       .settings = &service->settings,
@@ -323,6 +325,7 @@ struct service *service_new(struct replica *replica,
     service->peer_reports.replica = replica;
     service->peer_reports.settings = &service->settings;
     service->peer_reports.wall_us = callbacks->wall_us;
+    service->peer_reports.clock = &service->callers.clock;
     service->activity =
         (struct activity){.replica = replica, .settings = &service->settings};
     connect_parts(service);

@@ -1,10 +1,11 @@
 #include "engine/kv/auth/token_commands.h"
 
 #include "base/digest.h"
+#include "base/extremes.h"
 #include "engine/kv/state.h"
 #include "protocol/wire/user.h"
 
-// An expired child stays this long unless its place is needed, so a wrong clock destroys little.
+// Only for old logs: below LEVEL_LASTING_TERMS, an expired child stays this long.
 static const uint64_t KEPT_MS = (uint64_t)7 * 24 * 3600 * 1000;
 
 /* ---- removal ---- */
@@ -62,26 +63,88 @@ static bool exceeds(const struct user *child, const struct user *parent)
            !user_includes(parent, child);
 }
 
-/* A new secret ends the children too, because the old one may have leaked and made them. */
+static uint64_t expiry_of(const struct user *request)
+{
+    return request->ttl_ms != 0 ? request->created_ms + request->ttl_ms : 0;
+}
+
+/* An expired child's name is free for another secret. Its own secret stays expired (U23). */
+static bool
+frees_name(const struct kv *kv, const struct user *namesake, const struct user *user)
+{
+    return namesake != nullptr && namesake->parent != nullptr &&
+           user_has_expired(namesake, user->created_ms) &&
+           (kv->level < LEVEL_LASTING_TERMS || !user_has_same_token(namesake, user));
+}
+
+void token_commands_complete(const struct kv *kv, struct user *user)
+{
+    const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, user->name);
+    const bool names_ttl = (user->given & USER_TTL) != 0;
+    user->expires_ms = expiry_of(user);
+    if (kv->level < LEVEL_LASTING_TERMS) {
+        return;
+    }
+    if (namesake == nullptr || frees_name(kv, namesake, user)) {
+        if (!names_ttl && user_parent_name(user->name).bytes > 0) {
+            user->ttl_ms = TOKEN_CHILD_TTL_MS;
+            user->expires_ms = expiry_of(user);
+        }
+        return;
+    }
+    if (!names_ttl ||
+        (user->ttl_ms == namesake->ttl_ms && user_has_same_token(namesake, user))) {
+        user->ttl_ms = namesake->ttl_ms;
+        user->expires_ms = namesake->expires_ms;
+    }
+    if ((user->given & USER_QUOTA) == 0) {
+        user->quota_bytes = namesake->quota_bytes;
+    }
+}
+
+/* A replacement is a revocation, so it ends the children too (U22). */
 static enum cs_status store(struct kv *kv, const struct user *user)
 {
     const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, user->name);
-    uint64_t former_id = namesake != NULL ? namesake->id : 0;
-    bool has_new_secret = namesake != NULL && !user_has_same_token(namesake, user);
-    enum cs_status status = users_add(&kv->users, user, kv->revision);
+    if (namesake == nullptr) {
+        return users_add(&kv->users, user, kv->revision);
+    }
+    const uint64_t former_id = namesake->id;
+    const bool has_new_secret = !user_has_same_token(namesake, user);
+    const bool has_lasting_terms = kv->level >= LEVEL_LASTING_TERMS;
+    // Only a new secret with a TTL of its own can take the place of an expired one (U23).
+    if (has_lasting_terms && user_has_expired(namesake, user->created_ms) &&
+        (!has_new_secret || (user->given & USER_TTL) == 0)) {
+        return reason_status(REASON_NAME_IN_USE);
+    }
+    const enum cs_status status = users_add(&kv->users, user, kv->revision);
+    const struct user *stored = users_find(&kv->users, USERS_BY_NAME, user->name);
     if (status == CS_UPDATED) {
         sessions_end_user(&kv->sessions, former_id);
     }
-    if (status == CS_UPDATED && has_new_secret) {
-        remove_children(kv, users_find(&kv->users, USERS_BY_NAME, user->name));
+    if (stored->id != former_id && (has_lasting_terms || has_new_secret)) {
+        remove_children(kv, stored);
     }
     return status;
 }
 
+/* Only for old logs: below LEVEL_LASTING_TERMS, other parents' expired children keep their room. */
+static enum cs_status
+store_old_child(struct kv *kv, const struct user *parent, const struct user *child)
+{
+    const uint64_t long_ago_ms = minus(child->created_ms, KEPT_MS);
+    evict(kv, parent, long_ago_ms);
+    const enum cs_status status = store(kv, child);
+    if (status != reason_status(REASON_TOO_MANY_USERS)) {
+        return status;
+    }
+    evict(kv, parent, child->created_ms);
+    evict(kv, nullptr, long_ago_ms);
+    return store(kv, child);
+}
+
 static enum cs_status add_child(struct kv *kv, struct user *child)
 {
-    const uint64_t now_ms = child->created_ms;
-    const uint64_t long_ago_ms = now_ms > KEPT_MS ? now_ms - KEPT_MS : 0;
     const struct user *parent =
         users_find(&kv->users, USERS_BY_NAME, user_parent_name(child->name));
     if (parent == NULL || !parent->may_delegate) {
@@ -92,22 +155,22 @@ static enum cs_status add_child(struct kv *kv, struct user *child)
     }
     child->is_https_only = child->is_https_only || parent->is_https_only;
     const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, child->name);
-    if (namesake != NULL && user_has_expired(namesake, now_ms)) {
+    if (frees_name(kv, namesake, child)) {
         remove_child(kv, namesake);
     }
-    evict(kv, parent, long_ago_ms);
-    enum cs_status status = store(kv, child);
-    if (status != reason_status(REASON_TOO_MANY_USERS)) {
-        return status;
-    }
-    evict(kv, parent, now_ms);
-    evict(kv, NULL, long_ago_ms);
-    return store(kv, child);
+    return kv->level >= LEVEL_LASTING_TERMS ? store(kv, child)
+                                            : store_old_child(kv, parent, child);
 }
 
-static uint64_t expiry_of(const struct user *request)
+/* In a full table, removes the expired children of all parents (U24). True: there were some. */
+static bool makes_room(struct kv *kv, enum cs_status status, const struct user *request)
 {
-    return request->ttl_ms != 0 ? request->created_ms + request->ttl_ms : 0;
+    const uint64_t count = kv->users.count;
+    if (kv->level >= LEVEL_LASTING_TERMS &&
+        status == reason_status(REASON_TOO_MANY_USERS)) {
+        evict(kv, nullptr, request->created_ms);
+    }
+    return kv->users.count < count;
 }
 
 static enum cs_status add_user(struct kv *kv, const struct operation *operation)
@@ -121,9 +184,10 @@ static enum cs_status add_user(struct kv *kv, const struct operation *operation)
     if (kv_account_by_name(kv, user.name) != NULL) { // a certificate's CN would name both
         return reason_status(REASON_NAME_IN_USE);
     }
-    user.expires_ms = expiry_of(&user);
-    return user_parent_name(user.name).bytes > 0 ? add_child(kv, &user)
-                                                 : store(kv, &user);
+    token_commands_complete(kv, &user);
+    const enum cs_status status =
+        user_parent_name(user.name).bytes > 0 ? add_child(kv, &user) : store(kv, &user);
+    return makes_room(kv, status, &user) ? store(kv, &user) : status;
 }
 
 static void take_terms(struct user *user, const struct user *change)
@@ -183,7 +247,11 @@ static enum cs_status set_user(struct kv *kv, const struct operation *operation)
     }
     struct user user = *stored;
     take_terms(&user, &change);
-    return users_change(&kv->users, &user);
+    // The change must not remove the child that it extends, nor the children of such a parent.
+    const bool stays = !user_has_expired(stored, change.created_ms);
+    const enum cs_status status = users_change(&kv->users, &user);
+    return stays && makes_room(kv, status, &change) ? users_change(&kv->users, &user)
+                                                    : status;
 }
 
 /* ---- the rest ---- */

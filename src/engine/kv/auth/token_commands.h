@@ -2,8 +2,8 @@
  * token_commands.h - applies the writes of USER_OPS, and keeps the rules between a parent and its
  * children (U19).
  *
- * The state has no clock. A command carries the wall clock of the node that received it, and that
- * time removes only children that have expired (U18).
+ * The state has no clock. A command carries the time of the voters' majority (U21), and that time
+ * removes only children that have expired (U18).
  *
  * Thread: engine only.
  */
@@ -12,6 +12,13 @@
 
 #include "engine/kv/kv.h"
 
+enum { TOKEN_CHILD_TTL_MS = 24 * 3600 * 1000 }; // unless its token_add names another
+
+/*
+ * Sets the expiry of the user of a token_add, and the terms that it does not name. They are those
+ * of its namesake (U23), or the defaults.
+ */
+void token_commands_complete(const struct kv *kv, struct user *user);
 /* The cluster level that the operation needs. */
 uint32_t token_commands_level(const struct operation *operation);
 void token_commands_apply(struct kv *kv,

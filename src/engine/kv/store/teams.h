@@ -8,6 +8,8 @@
 
 #include "engine/kv/auth/users.h"
 
+enum { TEAMS_RESERVE_PART = 16 }; // of the state's limit: kept for all teams (S15)
+
 /* The id of a child's parent. Any other id is that of its own team. */
 static inline uint64_t users_team_of(const struct users *users, uint64_t id)
 {

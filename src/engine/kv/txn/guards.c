@@ -1,10 +1,8 @@
 #include "engine/kv/txn/guards.h"
 
-#include "base/alloc.h"
 #include "engine/kv/txn/conditions.h"
-#include "engine/kv/txn/operations.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 void guards_begin(struct reduction *out,
                   const struct branches *branches,
@@ -75,23 +73,4 @@ bool guards_reduce(const struct kv *kv, struct reduction *reduction, uint64_t *v
         reduction->condition = 0;
     }
     return true;
-}
-
-uint64_t guards_growth(const struct kv *kv, const struct branches *branches)
-{
-    // Of the branches that depend on each one, if it fails and if it holds. [0]: of all.
-    uint64_t (*sums)[2] = alloc_zeroed((size_t)branches->count + 1, sizeof *sums);
-    const struct operation *operation =
-        branches->operations + branches->total.operation_count;
-    for (uint32_t i = branches->count; i > 0; i--) {
-        const struct guard guard = branches->guards[i - 1];
-        for (uint32_t k = 0; k < branches->sizes[i - 1].operation_count; k++) {
-            sums[i][true] += operation_growth(kv, --operation);
-        }
-        sums[guard.branch][guard.holds] +=
-            sums[i][true] > sums[i][false] ? sums[i][true] : sums[i][false];
-    }
-    uint64_t growth = sums[0][false];
-    free(sums);
-    return growth;
 }

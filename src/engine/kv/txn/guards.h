@@ -34,7 +34,4 @@ void guards_begin(struct reduction *out,
  */
 bool guards_reduce(const struct kv *kv, struct reduction *reduction, uint64_t *visited);
 
-/* As kv_growth(): the most that the branches that can hold together add. */
-uint64_t guards_growth(const struct kv *kv, const struct branches *branches);
-
 #endif

@@ -8,6 +8,7 @@
 #include "engine/kv/auth/token_commands.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/txn/conditions.h"
+#include "engine/kv/txn/growth.h"
 #include "engine/kv/txn/locks.h"
 #include "engine/kv/txn/operations.h"
 #include "engine/kv/txn/quota.h"
@@ -445,7 +446,6 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
 uint64_t kv_growth(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
-    uint64_t most = 0;
     if (command->op.number == OP_TOKEN_ADD) {
         return users_growth(&command->op);
     }
@@ -459,64 +459,5 @@ uint64_t kv_growth(const struct kv *kv, const struct command *command)
         return 0;
     }
     prefetch_keys(kv, &branches);
-    if (branches.guards != NULL) {
-        return guards_growth(kv, &branches);
-    }
-    const struct operation *operation = branches.operations;
-    for (uint32_t i = 0; i < branches.count; i++) {
-        uint64_t growth = 0;
-        for (uint32_t k = 0; k < branches.sizes[i].operation_count; k++) {
-            growth += operation_growth(kv, operation++);
-        }
-        most = growth > most ? growth : most;
-    }
-    return most;
-}
-
-/* Only keys in ascending order count, so that none counts twice. */
-static uint64_t count_freed(const struct kv *kv,
-                            struct cs_view team,
-                            const struct operation *steps,
-                            uint32_t count)
-{
-    struct cs_view last = {0};
-    uint64_t bytes = 0;
-    for (const struct operation *step = steps; step < steps + count; step++) {
-        const bool may_free = (step->number == OP_DELETE || step->number == OP_PUT) &&
-                              view_compare(step->key, last) > 0;
-        const struct item *item = may_free ? items_find(&kv->items, step->key) : NULL;
-        const struct author *author = item != NULL ? item_author(item) : NULL;
-        if (item == NULL ||
-            view_compare(author_name(author != NULL ? author->team : NULL), team) != 0) {
-            continue;
-        }
-        last = step->key;
-        bytes += step->number == OP_DELETE
-                     ? items_count_bytes(1, (uint64_t)item->key_bytes + item->value_bytes)
-                     : minus(item->value_bytes, operation_value_bytes(kv, step));
-    }
-    return bytes;
-}
-
-uint64_t kv_freed_bytes(const struct kv *kv, const struct command *command)
-{
-    struct branches branches;
-    uint64_t least = UINT64_MAX;
-    if (command->op.number != OP_TXN || !state_decode(kv, command, &branches) ||
-        branches.guards != NULL) {
-        return 0;
-    }
-    const struct operation *steps = branches.operations;
-    for (uint32_t i = 0; i < branches.count;
-         steps += branches.sizes[i++].operation_count) {
-        const uint32_t count = branches.sizes[i].operation_count;
-        bool grows = false;
-        for (uint32_t k = 0; k < count && !grows; k++) {
-            grows = operation_growth(kv, &steps[k]) > 0;
-        }
-        least =
-            grows ? smaller(least, count_freed(kv, kv_team_of(kv, command), steps, count))
-                  : least;
-    }
-    return least == UINT64_MAX ? 0 : least;
+    return growth_of_branches(kv, &branches, (struct cs_view){});
 }

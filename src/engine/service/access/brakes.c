@@ -67,16 +67,21 @@ void brakes_flush(struct brakes *brakes)
     }
 }
 
-/*
- * A brake names USER, ADDRESS or USER@ADDRESS. A user's name may contain @, so the text is not
- * split.
- */
+/* A user's name may contain @, so the text is not split. */
+static bool names_user(const char *caller, struct cs_view name, struct cs_view address)
+{
+    return view_is_text(name, caller) ||
+           (view_begins_with(view_of_text(caller), name) && caller[name.bytes] == '@' &&
+            view_is_text(address, caller + name.bytes + 1));
+}
+
+/* A brake names USER, ADDRESS or USER@ADDRESS. One on a user holds for its children too (U22). */
 bool brake_matches(const struct brake *brake, struct cs_view name, struct cs_view address)
 {
     const char *caller = brake->order.caller;
-    return view_is_text(name, caller) || view_is_text(address, caller) ||
-           (view_begins_with(view_of_text(caller), name) && caller[name.bytes] == '@' &&
-            view_is_text(address, caller + name.bytes + 1));
+    const struct cs_view parent = user_parent_name(name);
+    return view_is_text(address, caller) || names_user(caller, name, address) ||
+           (parent.bytes > 0 && names_user(caller, parent, address));
 }
 
 /*

@@ -18,8 +18,7 @@ static const struct user ROOT = {
 
 uint64_t callers_wall_ms(const struct callers *callers)
 {
-    uint64_t (*wall_us)(void) = callers->logins.callbacks->wall_us;
-    return wall_us != NULL ? smaller(wall_us() / 1000, USER_TIME_MS_MAX) : 0;
+    return majority_clock_read(&callers->clock).latest_ms;
 }
 
 /* A clock that is far behind the token's creation, as after a boot, would accept it for years. */
@@ -28,8 +27,11 @@ static bool has_expired(const struct callers *callers, const struct user *user)
     if (user_expires_ms(user) == 0) {
         return false;
     }
-    const uint64_t now_ms = callers_wall_ms(callers);
-    return user_has_expired(user, now_ms) || now_ms + CLOCK_BEHIND_MS < user->created_ms;
+    const struct majority_time now = majority_clock_read(&callers->clock);
+    // A node that waits for its cluster serves only its status, which says why it waits.
+    return (!now.is_known && !replica_awaits_cluster(callers->replica)) ||
+           user_has_expired(user, now.latest_ms) ||
+           now.latest_ms + CLOCK_BEHIND_MS < user->created_ms;
 }
 
 void callers_note_use(struct callers *callers, const struct user *user)
@@ -39,10 +41,12 @@ void callers_note_use(struct callers *callers, const struct user *user)
         uses->count == USER_USES_MAX) {
         return;
     }
-    const uint64_t now_ms = callers_wall_ms(callers);
+    const struct majority_time now = majority_clock_read(&callers->clock);
+    const uint64_t now_ms = now.earliest_ms;
     // A time in the future stems from a wrong clock, and is corrected likewise.
     if (larger(now_ms, user->last_used_ms) - smaller(now_ms, user->last_used_ms) <
             CALLERS_USE_MS ||
+        !majority_time_is_agreed(now) ||
         kv_level(replica_state(callers->replica)) < LEVEL_TOKEN_TERMS) {
         return;
     }
@@ -165,6 +169,17 @@ const char *callers_find_lapse(const struct callers *callers, const struct calle
     return user != NULL && callers->settings->security != SERVICE_OPEN
                ? find_lapse(callers, user)
                : NULL;
+}
+
+bool callers_is_undated(const struct callers *callers, const struct caller *caller)
+{
+    const struct user *user = find_token_user(callers, caller);
+    if (user == nullptr || user_is_suspended(user) || !has_expired(callers, user)) {
+        return false;
+    }
+    const struct majority_time now = majority_clock_read(&callers->clock);
+    return !now.is_known ||
+           (!majority_time_is_agreed(now) && !user_has_expired(user, now.earliest_ms));
 }
 
 const struct user *callers_find(struct callers *callers,

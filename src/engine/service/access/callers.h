@@ -60,6 +60,7 @@ struct callers {
     uint32_t last_serial;
     const struct service_settings *settings;
     struct branches_storage *storage; // scratch
+    struct majority_clock clock;
     struct login_tokens logins;
     uint64_t denials[DENIAL_KINDS];
     uint64_t anonymous_count; // requests without a credential in SERVICE_MIXED
@@ -86,6 +87,8 @@ const struct user *callers_find_account(struct callers *callers,
 /* USER_SUSPENDED (U16) or USER_EXPIRED (U18) for such a token on a secure node; else NULL. */
 const char *callers_find_lapse(const struct callers *callers,
                                const struct caller *caller);
+/* True if the token counts as expired only because the voters' clocks leave the time open. */
+bool callers_is_undated(const struct callers *callers, const struct caller *caller);
 /*
  * NULL if this node's state has no such user, or has it as suspended or expired. The user is valid
  * until the next apply.
@@ -110,7 +113,7 @@ static inline struct caller_key callers_key_of(const struct callers *callers,
     return callers_identify(callers_user_of(callers, identity), caller);
 }
 
-/* This node's Unix time, by which tokens expire. */
+/* The Unix time by which tokens expire: the latest that the voters' clocks allow (U21). */
 uint64_t callers_wall_ms(const struct callers *callers);
 /* Collects the user of a token, if its last use is due to be logged again. Takes NULL too. */
 void callers_note_use(struct callers *callers, const struct user *user);

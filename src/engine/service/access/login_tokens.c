@@ -34,12 +34,12 @@ KEY_TREE_DEFINE(login_use_tree, login_use, claim_of);
 
 void login_tokens_init(struct login_tokens *tokens,
                        const struct replica *replica,
-                       const struct service_callbacks *callbacks,
+                       const struct majority_clock *clock,
                        uint32_t ttl_s)
 {
     *tokens = (struct login_tokens){
         .replica = replica,
-        .callbacks = callbacks,
+        .clock = clock,
         .secret_count = 1,
         .valid_ms = ttl_s != 0 ? ttl_s * UINT64_C(1000) : LOGIN_VALID_MS,
         .idle_ms = ttl_s != 0 ? ttl_s * UINT64_C(1000) : LOGIN_IDLE_MS};
@@ -77,11 +77,6 @@ void login_tokens_set_secrets(struct login_tokens *tokens,
 
 /* ---- signatures ---- */
 
-static uint64_t wall_ms(const struct login_tokens *tokens)
-{
-    return tokens->callbacks->wall_us() / 1000;
-}
-
 static void compute_mac(const struct login_tokens *tokens,
                         uint32_t secret,
                         const uint8_t *claim,
@@ -100,7 +95,8 @@ void login_tokens_sign(const struct login_tokens *tokens,
                        struct login_claim claim,
                        uint8_t out_token[LOGIN_BYTES])
 {
-    uint64_t expiry_ms = wall_ms(tokens) + tokens->valid_ms;
+    uint64_t expiry_ms =
+        majority_clock_read(tokens->clock).earliest_ms + tokens->valid_ms;
     store_u64(out_token, claim.account);
     store_u32(out_token + GENERATION_AT, claim.generation);
     store_u64(out_token + EXPIRY_AT, (expiry_ms / EXPIRY_STEP_MS + 1) * EXPIRY_STEP_MS);
@@ -168,7 +164,7 @@ bool login_tokens_use(struct login_tokens *tokens, const struct caller *caller)
 {
     const uint8_t *token = caller->credential.data;
     uint64_t now_ms = replica_now_ms(tokens->replica);
-    uint64_t unix_ms = wall_ms(tokens);
+    uint64_t unix_ms = majority_clock_read(tokens->clock).latest_ms;
     uint64_t expiry_ms = load_u64(token + EXPIRY_AT);
     if (unix_ms + tokens->idle_ms < expiry_ms) {
         return true; // this use would not prolong it

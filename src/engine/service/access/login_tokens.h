@@ -10,7 +10,7 @@
 #ifndef CONSENS_ENGINE_SERVICE_ACCESS_LOGIN_TOKENS_H
 #define CONSENS_ENGINE_SERVICE_ACCESS_LOGIN_TOKENS_H
 
-#include "engine/service/service.h"
+#include "engine/service/access/majority_clock.h"
 #include "protocol/api/login.h"
 
 #include <bsd/sys/queue.h>
@@ -35,7 +35,7 @@ struct verified_login {
 
 struct login_tokens {
     const struct replica *replica;
-    const struct service_callbacks *callbacks;
+    const struct majority_clock *clock;
     uint64_t valid_ms;
     uint64_t idle_ms;
     uint32_t secret_count; // a cluster without a secret has one of zeros
@@ -50,7 +50,7 @@ struct login_tokens {
 /* `ttl_s` is 0 for the defaults. */
 void login_tokens_init(struct login_tokens *tokens,
                        const struct replica *replica,
-                       const struct service_callbacks *callbacks,
+                       const struct majority_clock *clock,
                        uint32_t ttl_s);
 void login_tokens_fini(struct login_tokens *tokens);
 /* The first one signs, and all verify. */

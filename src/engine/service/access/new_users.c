@@ -6,14 +6,13 @@
 #include "base/level.h"
 #include "base/text.h"
 #include "engine/kv/auth/accounts.h"
+#include "engine/kv/auth/token_commands.h"
 #include "engine/kv/auth/users.h"
 #include "engine/kv/txn/refusal_reason.h"
 #include "protocol/api/token.h"
 #include "protocol/wire/user.h"
 
 #include <openssl/sha.h>
-
-enum { CHILD_TTL_MS = 24 * 3600 * 1000 };
 
 static const char IS_ROOT[] =
     "this is the root token, which cannot have a second name; \"consens token new\" "
@@ -31,7 +30,27 @@ static void derive_digests(struct user *user)
     }
 }
 
-void new_users_stamp(const struct callers *callers,
+static bool is_child(const struct user *user)
+{
+    return user_parent_name(user->name).bytes > 0;
+}
+
+static bool names_ttl(const struct user *user)
+{
+    return (user->given & USER_TTL) != 0;
+}
+
+bool new_users_needs_time(const struct operation *operation)
+{
+    struct user user;
+    struct error ignored; // the state refuses it
+    return user_unpack_request(operation, &user, &ignored) &&
+           (operation->number == OP_TOKEN_ADD ? is_child(&user) || names_ttl(&user)
+                                              : user.ttl_ms != 0);
+}
+
+void new_users_stamp(struct majority_time now,
+                     const struct callers *callers,
                      const struct user *caller,
                      struct request *request,
                      uint8_t storage[USER_VALUE_BYTES_MAX])
@@ -47,15 +66,17 @@ void new_users_stamp(const struct callers *callers,
     buffer_append(&origin, caller->name.data, caller->name.bytes);
     text_append(&origin, request->caller.address.bytes > 0 ? "@" : "");
     buffer_append(&origin, request->caller.address.data, request->caller.address.bytes);
-    if (kv_level(replica_state(callers->replica)) >= LEVEL_TOKEN_TERMS) {
-        user.created_ms = callers_wall_ms(callers);
+    const uint32_t level = kv_level(replica_state(callers->replica));
+    if (level >= LEVEL_TOKEN_TERMS) {
+        user.created_ms = majority_time_is_agreed(now) ? now.earliest_ms : 0;
         user.created_by = view_of(origin.data, smaller(origin.bytes, USER_ORIGIN_BYTES));
     }
     if (operation->number == OP_TOKEN_ADD) {
-        bool is_child = user_parent_name(user.name).bytes > 0;
-        user.ttl_ms =
-            is_child && (user.given & USER_TTL) == 0 ? CHILD_TTL_MS : user.ttl_ms;
-        user.given = 0;
+        if (level < LEVEL_LASTING_TERMS) { // the state cannot complete the terms yet
+            user.ttl_ms =
+                is_child(&user) && !names_ttl(&user) ? TOKEN_CHILD_TTL_MS : user.ttl_ms;
+            user.given = 0;
+        }
         if (user.token_text.bytes > 0) {
             derive_digests(&user);
         }
@@ -148,6 +169,7 @@ void new_users_explain(const struct kv *kv,
                         "with consens token set --ttl, or remove it first");
         return;
     }
+    token_commands_complete(kv, &user);
     bool is_same_token = user_has_same_token(namesake, &user);
     bool has_same_rights = user_has_same_rights(namesake, &user);
     if (is_same_token && has_same_rights) {

@@ -8,11 +8,14 @@
 
 #include "engine/service/access/callers.h"
 
+/* True if the write may start or drop a TTL. Any other one can be logged without a time. */
+bool new_users_needs_time(const struct operation *operation);
 /*
- * Adds the time, the caller and a child's default TTL to the value of a token_add or token_set,
- * which then lies in `storage`. Below LEVEL_TOKEN_TERMS the value gets no field of that level.
+ * Adds the caller, and the time if it is agreed, to the value of a token_add or token_set, which
+ * then lies in `storage`. Below LEVEL_TOKEN_TERMS the value gets no field of that level.
  */
-void new_users_stamp(const struct callers *callers,
+void new_users_stamp(struct majority_time now,
+                     const struct callers *callers,
                      const struct user *caller,
                      struct request *request,
                      uint8_t storage[USER_VALUE_BYTES_MAX]);

@@ -424,8 +424,8 @@ bool overview_explain_clocks(const struct overview *overview, struct error *out)
             (double)clock_gap_ms(overview, member, other) / 1000,
             is_ahead ? "ahead of" : "behind", replica_name(overview->replica, other));
     }
-    error_add(out, ". Data and TTLs do not depend on it, but logins, certificates and "
-                   "reads at a time do. "
+    error_add(out, ". Data and TTLs do not depend on it, but certificates and reads at a "
+                   "time do, and tokens and logins need most clocks to be right. "
                    "Check the time service (NTP) there");
     return overview->out_of_sync != 0;
 }

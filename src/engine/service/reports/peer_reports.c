@@ -83,6 +83,7 @@ static void note_own_clock(struct peer_reports *reports, uint64_t now_wall_ms)
     if (reports->clock_zero_ms != 0 &&
         llabs(zero_ms - reports->clock_zero_ms) > STEP_MS) {
         reports->clocks_settled_ms = now_ms + 2 * (uint64_t)PEER_REPORTS_EVERY_MS;
+        reports->told = 0; // the peers' tokens expire by it too (U21)
     }
     reports->clock_zero_ms = zero_ms;
 }
@@ -102,6 +103,7 @@ void peer_reports_receive(struct peer_reports *reports, const struct peer_note *
         reports->told &= ~(1u << note->member_index);
     }
     learn_backup(reports, &report);
+    majority_clock_note(reports->clock, note->member_index, report.wall_ms);
     // A delay only makes the sender's clock look late. So each side measures only a lead.
     uint64_t now_wall_ms = wall_ms(reports);
     note_own_clock(reports, now_wall_ms);
@@ -331,6 +333,7 @@ void peer_reports_send(struct peer_reports *reports, struct cs_view warnings)
     }
     reports->look_ms = smaller(now_ms + LOOK_MS, reports->repeat_ms);
     time_cuts(reports);
+    note_own_clock(reports, wall_ms(reports));
     if (reports->changes_count >= CHANGES_MAX) {
         return;
     }

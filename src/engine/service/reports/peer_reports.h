@@ -7,7 +7,7 @@
 #ifndef CONSENS_ENGINE_SERVICE_REPORTS_PEER_REPORTS_H
 #define CONSENS_ENGINE_SERVICE_REPORTS_PEER_REPORTS_H
 
-#include "engine/service/service.h"
+#include "engine/service/access/majority_clock.h"
 #include "protocol/wire/node_report.h"
 
 enum {
@@ -25,10 +25,11 @@ struct kept_report {
     uint64_t lead_ms; // the peer's clock is ahead of this node's by at least this much
 };
 
-struct peer_reports { // the owner sets the first three fields, and zeroes the rest
+struct peer_reports { // the owner sets the first four fields, and zeroes the rest
     struct replica *replica;
     const struct service_settings *settings;
-    uint64_t (*wall_us)(void); // NULL: no clock
+    uint64_t (*wall_us)(void);    // NULL: no clock
+    struct majority_clock *clock; // gets the peers' wall clocks
     struct kept_report kept[PAXOS_MEMBERS_MAX];
     struct node_report sent;
     uint32_t told;              // mask of the peers that were sent it

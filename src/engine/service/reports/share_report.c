@@ -1,6 +1,8 @@
 #include "engine/service/reports/share_report.h"
 
 #include "base/limits.h"
+#include "base/plural.h"
+#include "engine/kv/state.h"
 #include "engine/replica/store_shares.h"
 #include "protocol/wire/exposition.h"
 
@@ -114,6 +116,11 @@ void share_report_add_fillers(const struct replica *replica, struct error *out)
     const struct kv *kv = replica_state(replica);
     const struct kv_team largest = list_teams(kv).rows[0].team;
     const struct kv_team grower = store_shares_find_grower(replica_shares(replica), kv);
+    if (kv->items.leases.count > 0) {
+        error_add(out, ". The data includes %s of etcd's API, which take %.1f MiB",
+                  plural_of(kv->items.leases.count, "lease").text,
+                  (double)(kv->items.leases.count * LEASE_BYTES) / (double)MEBIBYTE);
+    }
     if (largest.bytes == 0) {
         return;
     }
