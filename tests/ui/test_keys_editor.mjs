@@ -118,7 +118,15 @@ test('editor: the JSON check agrees with JSON.parse, and a diff is a shortest on
     assert.deepEqual(failures, []);
 });
 
-test('editor: an edit outlasts Escape, Cancel, other views, a reload and a conflict', async (rig) => {
+/** Visits another view, which closes the editor. An editor that was open opens again from its draft. */
+async function leaveAndReturn(page) {
+    await page.evaluate(() => (location.hash = '#/'));
+    await pane(page).waitFor({ state: 'detached' });
+    await dialog(page).waitFor({ state: 'detached' });
+    await page.goBack();
+}
+
+test('editor: an edit outlasts Escape, Cancel, other views and a conflict, but is never stored', async (rig) => {
     const node = await sharedNode(rig);
     await node.must('PUT', '/draft/k?ttl=1h', { body: 'old' });
     const page = await rig.open(node, '#/');
@@ -143,18 +151,17 @@ test('editor: an edit outlasts Escape, Cancel, other views, a reload and a confl
     await confirm(page, 'Keep as a draft');
 
     await node.must('PUT', '/draft/k?keep', { body: 'theirs' });
-    await page.reload();
-    assert.deepEqual(prompts, ['beforeunload']);
+    assert.doesNotMatch(await storage(page), /mine/);
+    await leaveAndReturn(page);
     await button(unsaved(page), 'Continue').click();
     await dialog(page).getByText('The key has changed').waitFor();
     await dialog(page).locator('del', { hasText: 'theirs' }).waitFor();
     await node.must('DELETE', '/draft/k');
-    await page.reload();
+    await leaveAndReturn(page);
     await dialog(page).getByText('The key no longer exists').waitFor();
     await confirm(page, 'Create it');
     const { text: value, headers } = await node.must('GET', '/draft/k');
     assert.deepEqual([value, headers['consens-ttl-ms']], ['mine', '3600000']);
-    assert.doesNotMatch(await storage(page), /mine/);
 
     await button(page, 'Edit').click();
     await area(page).fill('unwanted');
@@ -163,10 +170,18 @@ test('editor: an edit outlasts Escape, Cancel, other views, a reload and a confl
     await page.reload();
     await pane(page).getByText('mine').waitFor();
     assert.ok(await unsaved(page).isHidden());
-    assert.equal(prompts.length, 2);
+    assert.deepEqual(prompts, []);
+
+    await button(page, 'Edit').click();
+    await area(page).fill('lost');
+    await page.reload();
+    await pane(page).getByText('mine').waitFor();
+    assert.deepEqual(prompts, ['beforeunload']);
+    assert.ok(await unsaved(page).isHidden());
+    assert.doesNotMatch(await storage(page), /lost| draft /);
 });
 
-test('editor: an edit outlasts an unknown outcome, a full storage, a dead node and closing the tab', async (rig) => {
+test('editor: an edit outlasts an unknown outcome, a dead node and closing the tab', async (rig) => {
     const { nodes: [node] } = await rig.cluster({ nodes: 1 });
     await node.must('PUT', '/k', { body: 'old' });
     const page = await rig.open(node, '#/keys?key=k');
@@ -176,22 +191,12 @@ test('editor: an edit outlasts an unknown outcome, a full storage, a dead node a
     await area(page).fill('first');
     await button(page, 'Save').click();
     await page.getByText('The outcome is unknown').waitFor();
-    await page.reload();
+    await leaveAndReturn(page);
     await page.getByText('The key has your value already').waitFor();
     await confirm(page, 'Keep the stored value');
 
     await button(page, 'Edit').click();
-    await page.evaluate(() => {
-        for (let size = 1 << 23; size > 0; size >>= 1) {
-            try {
-                sessionStorage.setItem(`filler ${size}`, 'x'.repeat(size));
-            } catch {
-                // A smaller one may fit.
-            }
-        }
-    });
     await area(page).fill('second');
-    await page.getByText('a reload would lose it').waitFor();
     await node.kill();
     await button(page, 'Save').click();
     await button(dialog(page), 'Close').click();
@@ -235,12 +240,11 @@ test('editor: an edit outlasts a revoked token, hides from other rights, and end
     assert.doesNotMatch(await storage(page), /hunter2/);
 });
 
-test('editor: no click, key or reload turns a conflict into an overwrite', async (rig) => {
+test('editor: no click, key or resumed draft turns a conflict into an overwrite', async (rig) => {
     const node = await sharedNode(rig);
     await node.must('PUT', '/twice/k', { body: 'old' });
     const page = await rig.open(node, '#/keys?prefix=twice/&key=twice/k', { viewport: { width: 1366, height: 650 } });
     rig.allow(/status of 412/);
-    page.on('dialog', (prompt) => prompt.accept());
     await button(page, 'Edit').click();
     await area(page).fill('mine');
     await node.must('PUT', '/twice/k', { body: 'theirs' });
@@ -253,7 +257,7 @@ test('editor: no click, key or reload turns a conflict into an overwrite', async
 
     await area(page).press('End');
     await page.keyboard.type('!');
-    await page.reload();
+    await leaveAndReturn(page);
     await dialog(page).getByText('The key has changed').waitFor();
     await button(page, 'Save').click();
     await overwrite.waitFor();
@@ -268,11 +272,10 @@ test('editor: no click, key or reload turns a conflict into an overwrite', async
     assert.equal(await text(node, 'twice/k'), 'mine!');
 });
 
-test('editor: a field that shows an error sends nothing, also after a reload', async (rig) => {
+test('editor: a field that shows an error sends nothing, also in a resumed draft', async (rig) => {
     const node = await sharedNode(rig);
     const page = await rig.open(node, '#/keys?prefix=refused/');
     rig.allow(/status of 404/);
-    page.on('dialog', (prompt) => prompt.accept());
     const refused = async (pattern) => {
         await button(dialog(page), 'Create').click();
         await dialog(page).getByRole('alert').filter({ hasText: pattern }).waitFor();
@@ -287,7 +290,7 @@ test('editor: a field that shows an error sends nothing, also after a reload', a
     await page.getByText('the content of this file: 3 B').waitFor();
     await choose(3 << 20);
     await refused(/Nothing was sent. A file of 3 MiB is too large/);
-    await page.reload();
+    await leaveAndReturn(page);
     await refused(/Nothing was sent. Choose a file/);
     await button(dialog(page), 'Hex').click();
     await area(page).fill('0');

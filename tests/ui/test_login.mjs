@@ -68,6 +68,7 @@ test('login: one logout ends new, duplicated, frozen and restored tabs, and asks
     const frozen = await restoreTab(context, url, items);
     await edit(frozen, 'typed-secret');
     const closedItems = await frozen.evaluate(() => ({ ...sessionStorage }));
+    assert.doesNotMatch(await storage(frozen), /typed-secret/);
     const tools = await context.newCDPSession(frozen);
     await tools.send('Page.setWebLifecycleState', { state: 'frozen' });
     const separate = await context.newPage();
@@ -79,7 +80,7 @@ test('login: one logout ends new, duplicated, frozen and restored tabs, and asks
     const created = await separate.getByRole('group', { name: 'The new token' }).locator('code').textContent();
 
     await button(page, 'Log out').click();
-    await dialog(page).getByText('Other tabs, open or closed, have 1 unsaved edit').waitFor();
+    await dialog(page).getByText('Other tabs have 1 unsaved edit').waitFor();
     await confirm(page, 'Discard and log out');
     await tools.send('Page.setWebLifecycleState', { state: 'active' });
     const secrets = ['stored-secret', 'typed-secret', 'hidden-name', created];
@@ -125,7 +126,7 @@ test('login: a new certificate is accepted during an edit, and leaving for anoth
     n1.signal('SIGSTOP');
     await button(page, 'Open n2').click();
     await button(dialog(page), 'Cancel').click();
-    assert.ok((await storage(page)).includes('typed-secret'));
+    await page.getByText('Unsaved edit of').waitFor();
     await button(page, 'Open n2').click();
     await button(dialog(page), 'Discard and leave').click({ noWaitAfter: true });
     n1.signal('SIGCONT');

@@ -1,7 +1,6 @@
-// Edits that are not saved yet. A value may be a secret, so a draft stays where the token does: in this tab's memory
-// and session storage, never in storage that outlasts the tab.
+// Edits that are not saved yet. A value may be a secret, so a draft stays in this tab's memory. A browser writes any
+// storage to disk, where a logout cannot reach that of a closed tab.
 
-import { ROOT } from './api.js';
 import { h, openDialog } from './dom.js';
 import { plural } from './format.js';
 import { parseKey } from './keys_names.js';
@@ -22,34 +21,21 @@ import { covers } from './session.js';
  */
 
 export const DRAFTS_MAX = 20;
-// Holds the largest value in base64, and leaves the token room in a browser's quota.
-const STORED_CHARACTERS_MAX = 2_400_000;
-// Several clusters can share an origin behind a proxy.
-const STORAGE_PREFIX = `consens-edit ${ROOT} `;
 
 /** Emits "change". */
 class Drafts extends EventTarget {
-  /** @type {Map<string, {draft: Draft, storedCharacters: number}>} */
+  /** @type {Map<string, Draft>} */
   #entries = new Map();
 
   constructor() {
     super();
-    try {
-      for (const [name, text] of Object.entries(sessionStorage)) {
-        if (!name.startsWith(STORAGE_PREFIX)) continue;
-        const draft = /** @type {Draft} */ (JSON.parse(text));
-        this.#entries.set(draft.id, { draft, storedCharacters: text.length });
-      }
-    } catch {
-      // The browser blocks storage.
-    }
     window.addEventListener('beforeunload', (event) => {
       if (this.#entries.size > 0) event.preventDefault();
     });
   }
 
   all() {
-    return [...this.#entries.values()].map(({ draft }) => draft);
+    return [...this.#entries.values()];
   }
 
   /**
@@ -60,43 +46,20 @@ class Drafts extends EventTarget {
     return this.all().filter(({ user, key }) => user === name || covers(read, parseKey(key)));
   }
 
-  /**
-   * @param {Draft} draft
-   * @returns {boolean} false if it is only in memory, and so would not survive a reload
-   */
+  /** @param {Draft} draft */
   keep(draft) {
-    const entry = { draft, storedCharacters: 0 };
-    this.#entries.set(draft.id, entry);
-    const text = JSON.stringify(draft);
-    const total = [...this.#entries.values()].reduce((sum, each) => sum + each.storedCharacters, text.length);
-    try {
-      // An earlier state must not pass for the latest.
-      sessionStorage.removeItem(STORAGE_PREFIX + draft.id);
-      if (total <= STORED_CHARACTERS_MAX) {
-        sessionStorage.setItem(STORAGE_PREFIX + draft.id, text);
-        entry.storedCharacters = text.length;
-      }
-    } catch {
-      // The storage is full or blocked.
-    }
+    this.#entries.set(draft.id, draft);
     this.dispatchEvent(new Event('change'));
-    return entry.storedCharacters > 0;
   }
 
   /** @param {string} id */
   find(id) {
-    return this.#entries.get(id)?.draft;
+    return this.#entries.get(id);
   }
 
   /** @param {string} id */
   discard(id) {
-    if (!this.#entries.delete(id)) return;
-    try {
-      sessionStorage.removeItem(STORAGE_PREFIX + id);
-    } catch {
-      // It was never stored.
-    }
-    this.dispatchEvent(new Event('change'));
+    if (this.#entries.delete(id)) this.dispatchEvent(new Event('change'));
   }
 }
 

@@ -4,7 +4,7 @@
 import { ActionDialog, choice, isConflict, randomId } from './action.js';
 import { send } from './api.js';
 import { display, toText, visible } from './bytes.js';
-import { fill, h, notice, openDialog, textField, toast } from './dom.js';
+import { fill, h, openDialog, textField, toast } from './dom.js';
 import { diffView } from './keys_diff.js';
 import { DRAFTS_MAX, drafts } from './keys_drafts.js';
 import { ValueInput } from './keys_input.js';
@@ -41,7 +41,6 @@ class Editor {
   #diff = h('div');
   #review = h('details', { class: 'review' }, h('summary', {}, 'Differences from the stored value'), this.#diff);
   #lock = h('div', { role: 'status' });
-  #storage = h('div', { role: 'status' });
 
   /** The state of the key at which the edit began. It never changes, so no conflict is forgotten. */
   #origin;
@@ -93,7 +92,7 @@ class Editor {
       verb: restored ? 'Restore' : this.#isNew ? 'Create' : 'Save',
       content: [
         this.#isNew ? this.#name.element : h('p', {}, keyName(key)),
-        this.#lock, this.#values, this.#storage, this.#review, this.#lifetime.element,
+        this.#lock, this.#values, this.#review, this.#lifetime.element,
       ],
       request: (attempt) => this.#request(attempt),
       check: (attempt) => this.#check(attempt),
@@ -247,8 +246,7 @@ class Editor {
       isSent: this.#isSent,
       isOpen: true,
     };
-    fill(this.#storage, !drafts.keep(this.#draft)
-      && notice('warning', 'The browser has no room for this edit, so a reload would lose it. Save or download it.'));
+    drafts.keep(this.#draft);
   }
 
   /** A save can end after its dialog has closed, and another editor has taken the draft further. */
@@ -279,7 +277,7 @@ class Editor {
     };
     this.#isAskingToClose = true;
     this.#write.offer('Your edit is not saved.',
-      'A draft stays in this tab until you save it, discard it or close the tab.',
+      'A draft stays in this tab until you save it, discard it, or reload or close the tab.',
       choice('Keep as a draft', () => this.dialog.close()), choice('Discard', discard, 'danger'));
     return false;
   }

@@ -56,7 +56,9 @@ function parseHex(text) {
 
 export class ValueInput {
   title = h('h3', {}, 'Value');
-  area = h('textarea', { class: 'input mono', spellcheck: 'false', autocapitalize: 'off', 'aria-label': 'Value' });
+  // With autocomplete, a browser saves the text to disk, to restore the tab.
+  area = h('textarea',
+    { class: 'input mono', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off', 'aria-label': 'Value' });
 
   /** @type {Mode} */
   #mode = 'File';

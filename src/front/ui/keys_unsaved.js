@@ -8,7 +8,7 @@ import { resumeEditor } from './keys_editor.js';
 import { keyName, parseKey } from './keys_names.js';
 
 /**
- * Also opens the editor again if a reload, a logout or another view has closed it.
+ * Also opens the editor again if a new login or another view has closed it.
  * @param {import('./session.js').Context} context
  */
 export function unsavedList(context) {

@@ -42,7 +42,7 @@ export function confirmLogout(label, logOut) {
     return;
   }
   const dialog = openDialog(`Discard ${plural(count, 'unsaved edit')}?`,
-    h('p', {}, elsewhere > 0 && `Other tabs, open or closed, have ${plural(elsewhere, 'unsaved edit')}. `,
+    h('p', {}, elsewhere > 0 && `Other tabs have ${plural(elsewhere, 'unsaved edit')}. `,
       'A discarded edit cannot be brought back.'),
     h('div', { class: 'actions' },
       h('button', { class: 'button', onclick: () => dialog.close() }, 'Cancel'),

@@ -99,8 +99,9 @@ export function forgetLogin() {
   setCredential({});
   own.set('mask', '');
   own.set('masked', '');
-  // A tab that was open during an upgrade may still have a token there.
-  own.use((storage) => storage.removeItem('consens-credential'));
+  // A tab that was open during an upgrade may still have a token or drafts there.
+  own.use((storage) => Object.keys(storage).filter((name) => /^consens-(credential|edit )/.test(name))
+    .forEach((name) => storage.removeItem(name)));
 }
 
 /** Whether the user has logged out, and not chosen the browser's certificate since. */

@@ -246,27 +246,22 @@ async function pollForever() {
   }
 }
 
-function shareDrafts() {
-  announceDrafts(drafts.all().map(({ id }) => id));
-}
-
 connection.addEventListener('unauthorized', (event) => {
   if (rights === 'logged out') return;
   const wasLoggedIn = hasCredential() || (rights !== 'unknown' && rights !== ALL_RIGHTS);
   askForLogin(wasLoggedIn ? explainRefusal(/** @type {ErrorEvent} */ (event).error) : '');
 });
-drafts.addEventListener('change', shareDrafts);
+drafts.addEventListener('change', () => announceDrafts(drafts.all().map(({ id }) => id)));
+// A page that the browser keeps in its history keeps its drafts.
+window.addEventListener('pagehide', ({ persisted }) => persisted || announceDrafts([]));
 // A tab that is frozen, or in the browser's history, gets no storage event, but becomes visible before it is used.
 window.addEventListener('storage', followLogout);
 document.addEventListener('visibilitychange', () => {
   followLogout();
-  // A duplicate of this tab may have discarded its copy of a draft.
-  shareDrafts();
   wake();
 });
 window.addEventListener('hashchange', showRoute);
 ignoreRepeatedGestures();
 followLogout();
 restoreLogin();
-shareDrafts();
 pollForever();
