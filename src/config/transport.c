@@ -51,12 +51,6 @@ bool transport_demands_certificate(const struct settings *settings)
     return settings->as_etcd.is_on && settings->tls_client_ca[0] != '\0';
 }
 
-bool transport_is_curve(const struct settings *settings)
-{
-    return settings_security(settings) == SETTINGS_SECURE ||
-           (transport_is_https(settings) && transport_demands_certificate(settings));
-}
-
 static bool has_ipv6(void)
 {
     int descriptor = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);

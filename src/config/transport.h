@@ -18,12 +18,10 @@ bool transport_encrypts_peers(const struct settings *settings);
 
 /* Whether any port takes TLS, so that the node needs a certificate. */
 bool transport_has_tls(const struct settings *settings);
-/* Whether the HTTP port takes only TLS. */
+/* Whether the HTTP port takes only TLS, and the ZeroMQ port only CURVE. */
 bool transport_is_https(const struct settings *settings);
 /* Whether a TLS handshake fails without a client certificate. */
 bool transport_demands_certificate(const struct settings *settings);
-/* Whether the client port takes only CURVE. */
-bool transport_is_curve(const struct settings *settings);
 
 /*
  * Copies an address of etcd's flags, with any prefix. There 0.0.0.0 includes IPv6, so it becomes

@@ -326,10 +326,10 @@ static int serve(const struct settings *settings, const char *version)
 static bool check_without_secret(const struct settings *settings, struct error *out_error)
 {
     const struct settings_node *own = &settings->nodes[settings->node_index];
-    return own->client[0] == '\0' || !transport_is_curve(settings) ||
+    return own->client[0] == '\0' || !transport_is_https(settings) ||
            error_set(out_error,
-                     "the client port %s (CONSENS_CLIENT) would admit anybody, while "
-                     "etcd's port demands a client certificate. Close it, or protect it: "
+                     "the client port %s (CONSENS_CLIENT) would be plain text, while "
+                     "a client URL has TLS. Close it, or protect it: "
                      "make a secret with \"consens init --secret FILE\", and set "
                      "CONSENS_SECRET=FILE on all members",
                      own->client);

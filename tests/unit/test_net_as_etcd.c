@@ -266,14 +266,11 @@ static void the_native_ports_follow_the_strictest_client_listener(void **state)
     as_etcd->listeners[as_etcd->listener_count++] =
         (struct as_etcd_listener){.address = "127.0.0.2:0"};
     assert_true(requires_tls());
-    assert_true(transport_is_curve(&settings));
     as_etcd->listeners[0].is_metrics = true;
     assert_false(requires_tls());
-    assert_false(transport_is_curve(&settings));
     as_etcd->listeners[0].is_metrics = false;
     settings.tls_client_ca[0] = '\0';
     assert_true(requires_tls());
-    assert_false(transport_is_curve(&settings));
 }
 
 static void only_a_socket_file_without_a_listener_is_replaced(void **state)

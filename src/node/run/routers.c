@@ -75,7 +75,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
     } else {
         secure.endpoint = ""; // without a secret, it could only be plain
     }
-    if (transport_is_curve(settings) && own->client[0] != '\0') {
+    if (transport_is_https(settings) && own->client[0] != '\0') {
         CHECK(settings->keyring != NULL);
         clients.curve = secure.curve;
         clients.curve.port = CURVE_PORT_CLIENT;

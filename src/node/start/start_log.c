@@ -39,10 +39,12 @@ static void warn_of_open_listeners(const struct settings *settings)
             warn_if_open(listener->is_tls ? "https" : "http", listener->address, remedy);
         }
     }
-    if (!transport_is_curve(settings)) {
-        warn_if_open(transport_is_https(settings) ? "https" : "http", own->http, remedy);
+    if (!transport_is_https(settings)) {
+        warn_if_open("http", own->http, remedy);
         warn_if_open("tcp", own->client + (own->client[0] != '\0' ? strlen("tcp://") : 0),
                      remedy);
+    } else if (!transport_demands_certificate(settings)) {
+        warn_if_open("https", own->http, remedy);
     }
     bool is_peer_reachable = is_reachable("tcp://", own->peer);
     for (uint32_t i = 0; i < as_etcd->peer_listener_count; i++) {

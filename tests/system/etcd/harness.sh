@@ -29,9 +29,9 @@ run 4 "${alone[@]}"
 is 'a restart keeps the data and the certificate' v "$(ctl 4 --cacert first.pem get k --print-value-only)"
 like 'the member list has the new port' "$(chosen 4)," "$(ctl 4 member list)"
 stop 4
-CONSENS_CLIENT=tcp://127.0.0.1:${ports[4]} run 4 "${alone[@]}" --trusted-ca-file first.pem
-logs 4 'would admit anybody'
-is 'peer-auto-tls is no secret for the client port' 0 $?
+CONSENS_CLIENT=tcp://127.0.0.1:${ports[4]} run 4 "${alone[@]}"
+logs 4 'would be plain text'
+is 'TLS on a client URL forbids a plain client port, and peer-auto-tls is no secret for it' 0 $?
 
 peer() { echo "https://127.0.0.1:${ports[$1]}"; }
 long=m$(printf %070d 0) # harnesses name the members after the test
