@@ -208,7 +208,9 @@ static enum wal_status cut(struct run *run)
     cs_slot back = draw_below(run, 3);
     twin_set_base(twin,
                   twin->decided - (back < twin->decided - twin->base.slot ? back : 0));
-    enum wal_status status = wal_set_base(run->wal, &twin->base);
+    struct wal_base base = twin->base;
+    base.keep.erased_slot = back == 1 ? 0 : base.slot; // this may end the segment (S17)
+    enum wal_status status = wal_set_base(run->wal, &base);
     if (status == WAL_OK) {
         twin_assign(run->acknowledged, twin);
     }

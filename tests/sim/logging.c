@@ -518,6 +518,7 @@ static void set_base(struct world *world, struct node *node)
         return;
     }
     wal_find_compacted(log->wal, &log->cut, &log->cut_chain);
+    log->first_slot = wal_first_slot(log->wal);
     TRACE(world, node, "log: begins behind slot %llu, has those behind %llu",
           (unsigned long long)base.slot, (unsigned long long)log->cut);
     node->beginning = (struct beginning){.base = base, .cut = log->cut};

@@ -55,6 +55,7 @@ struct log_thread {
     struct wal_base base; // to begin behind; slot 0: none
     cs_slot cut;          // as the engine is told
     struct paxos_digest cut_chain;
+    cs_slot first_slot; // likewise
 };
 
 struct beginning { // of the log on a disk

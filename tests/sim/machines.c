@@ -512,7 +512,8 @@ static void run_disk(struct machine *machine)
         CHECK(wal_set_base(machine->wal, &machine->next_base) == WAL_OK);
         machine->next_base.slot = 0;
         wal_find_compacted(machine->wal, &cut, &chain);
-        replica_on_compacted(machine->replica, cut, chain, now_ms(machine));
+        replica_on_compacted(machine->replica, cut, chain, wal_first_slot(machine->wal),
+                             now_ms(machine));
     }
 }
 

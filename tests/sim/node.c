@@ -497,7 +497,8 @@ static void take_item(struct world *world,
         keeping_deliver(node, now_ms);
         return;
     case INBOX_CUT:
-        replica_on_compacted(replica, node->log.cut, node->log.cut_chain, now_ms);
+        replica_on_compacted(replica, node->log.cut, node->log.cut_chain,
+                             node->log.first_slot, now_ms);
         return;
     }
 }

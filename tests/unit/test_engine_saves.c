@@ -3,7 +3,9 @@
  * moment, and when the log begins behind them.
  */
 #include "base/limits/memory.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/records/save.h"
+#include "engine/replica/inspect.h"
 #include "engine/replica/internal.h"
 #include "engine/wal/snapshot_files.h"
 #include "node/start/state_file.h"
@@ -647,6 +649,47 @@ static void the_log_keeps_the_slots_of_an_absent_member_for_a_while(void **state
     nodes_free(&nodes);
 }
 
+static void erase(struct nodes *nodes, uint32_t seat)
+{
+    const struct request request = {
+        .ticket = ++nodes->last_ticket,
+        .command.op = {.number = OP_ERASE, .key = view_of_text("k0")},
+        .timeout_ms = 1000};
+    nodes_request(nodes, seat, &request);
+    assert_int_equal(nodes_await(nodes, request.ticket, 1000)->reply.result.status,
+                     CS_OK);
+}
+
+static void erasures_cause_few_snapshots_which_keep_no_log_for_a_member(void **state)
+{
+    (void)state;
+    enum { PAUSE_MS = 5000, ERASURES = 20 };
+    struct nodes *nodes = nodes_new_saving(3, 1000, 0);
+    const uint32_t leader = nodes_run_until_led(nodes);
+    struct replica *replica = nodes->node[leader].replica;
+    replica->settings.absence_ms = 10 * PAUSE_MS;
+    write_slots(nodes, leader, 3);
+    nodes_kill(nodes, (leader + 1) % 3);
+    for (int i = 0; i < ERASURES; i++) {
+        erase(nodes, leader);
+        nodes_run(nodes, 2 * PAUSE_MS / ERASURES);
+    }
+    assert_in_range(replica->stats.snapshots, 2, 3);
+    nodes_run(nodes, 3 * PAUSE_MS);
+    assert_int_equal(replica->stats.snapshots, 3);
+    assert_false(replica_owes_erasure(replica));
+    assert_false(replica_owes_erasure(nodes->node[(leader + 2) % 3].replica));
+    const struct wal_keep *keep = &nodes->node[leader].keeper->base.keep;
+    assert_int_equal(keep->erased_slot, kv_erased_slot(replica->kv));
+    assert_int_equal(keep->bytes_max, 0);
+
+    // As if no segment had been ready. The next snapshot needs a slot, but nobody writes.
+    replica->saving.first_slot = 1;
+    nodes_run(nodes, PAUSE_MS);
+    assert_false(replica_owes_erasure(replica));
+    nodes_free(&nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -673,6 +716,7 @@ int main(void)
         cmocka_unit_test(the_log_waits_for_a_peer_that_catches_up_within_bounds),
         cmocka_unit_test(the_log_waits_for_the_audit_log_within_bounds),
         cmocka_unit_test(the_log_keeps_the_slots_of_an_absent_member_for_a_while),
+        cmocka_unit_test(erasures_cause_few_snapshots_which_keep_no_log_for_a_member),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

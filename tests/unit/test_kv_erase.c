@@ -1,6 +1,8 @@
-/* Erasing a key's old values (V8). */
+/* Erasing old values from the history (V8) and from stored responses (V12), also by Defragment (N7). */
+#define _GNU_SOURCE 1 // NOLINT: memmem
 #include "base/level.h"
 #include "base/work.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/history/history_pack.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/records/load.h"
@@ -11,6 +13,8 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -133,58 +137,176 @@ static void a_saved_history_stays_erased(void **state)
     buffer_fini(&bytes);
 }
 
-static void reload(void)
+/* Ends the running save, and loads its records. Returns whether they have the text. */
+static bool finish_save(struct cs_buffer *records, const char *text, struct kv **out_kv)
 {
-    struct cs_buffer records = {0};
-    kv_save_begin(kv, &records);
-    while (kv_save_next(kv, HISTORY_BYTES) == KV_SAVE_MORE) {
+    enum kv_save_step step = KV_SAVE_MORE;
+    while (step == KV_SAVE_MORE) {
+        step = kv_save_next(kv, HISTORY_BYTES);
     }
-    kv_destroy(&kv);
+    assert_int_equal(step, KV_SAVE_DONE);
     struct kv_load *load = kv_load_begin();
-    assert_null(kv_load_records(load, view_of_buffer(&records)));
-    assert_null(kv_load_end(&load, &kv));
-    buffer_fini(&records);
+    assert_null(kv_load_records(load, view_of_buffer(records)));
+    assert_null(kv_load_end(&load, out_kv));
+    const bool has_text = memmem(records->data, records->bytes, text, strlen(text));
+    buffer_fini(records);
+    return has_text;
 }
 
-/* The operation's key is also its idempotency key. */
-static struct key_result apply_once(struct operation operation, uint64_t time_ms)
+/* Goes on with the state from a new snapshot. Returns whether that has the text. */
+static bool reload(const char *text)
 {
-    const struct branch_size size = {.operation_count = 1};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer records = {};
+    struct kv *loaded = nullptr;
+    kv_save_begin(kv, &records);
+    const bool has_text = finish_save(&records, text, &loaded);
+    kv_destroy(&kv);
+    kv = loaded;
+    return has_text;
+}
+
+/* Returns the last result. */
+static struct key_result
+apply_all_once(const char *once, const struct operation *operations, uint32_t count)
+{
+    const struct branch_size size = {.operation_count = count};
+    struct cs_buffer bytes = {};
     struct response response;
-    struct key_result result;
+    struct key_result result = {};
     branches_pack(
-        &bytes, &(struct branches){.count = 1, .sizes = &size, .operations = &operation});
+        &bytes, &(struct branches){.count = 1, .sizes = &size, .operations = operations});
     kv_apply(kv,
              &(struct command){.op.number = OP_TXN,
                                .branches = view_of_buffer(&bytes),
-                               .once = operation.key},
-             time_ms, &response);
-    assert_true(key_result_take(&response.results, &result));
+                               .once = view_of_text(once)},
+             CASES_RIG_NOW_MS, &response);
+    for (uint32_t i = 0; i < count; i++) {
+        assert_true(key_result_take(&response.results, &result));
+    }
     buffer_fini(&bytes);
     return result;
 }
 
-static void an_earlier_stored_response_loses_what_it_read(void **state)
+static struct key_result apply_once(const char *once, struct operation operation)
+{
+    return apply_all_once(once, &operation, 1);
+}
+
+static struct operation swap(const char *key)
+{
+    return (struct operation){.number = OP_PUT,
+                              .key = view_of_text(key),
+                              .flags = OPERATION_PREV};
+}
+
+static bool is_lost(struct key_result result)
+{
+    return key_result_is_dropped(&result) && !result.has_value;
+}
+
+static void stored_responses_lose_the_values_of_the_erased_key(void **state)
 {
     (void)state;
     const struct operation count = {.number = OP_INCR,
                                     .key = view_of_text("n"),
                                     .amount = 7};
-    struct operation swap = OPERATION(PUT, "b");
-    swap.flags = OPERATION_PREV;
-    assert_true(view_is_text(apply_once(swap, CASES_RIG_NOW_MS).value, "new"));
-    assert_true(view_is_text(apply_once(count, CASES_RIG_NOW_MS).value, "7"));
+    const struct operation both[] = {OPERATION(GET, "a"), OPERATION(GET, "b")};
+    const struct operation add[] = {OPERATION(GET, "b"), OPERATION(ADD, "q")};
+    const struct operation list = OPERATION(LIST, "b");
+    apply(OP_PUT, "b", "hunter2");
+    assert_true(view_is_text(apply_all_once("both", both, 2).value, "hunter2"));
+    assert_int_equal(apply_once("list", list).item_count, 1);
+    assert_int_equal(apply_all_once("add", add, 2).value.bytes, 1 + ADDED_NAME_BYTES);
+    assert_true(view_is_text(apply_once("swap", swap("b")).value, "hunter2"));
+    assert_true(view_is_text(apply_once("other", swap("c")).value, "new"));
+    assert_true(view_is_text(apply_once("count", count).value, "7"));
+    assert_true(reload("hunter2"));
+    kv_note_slot(kv, 77);
     apply(OP_ERASE, "b", "");
+    assert_false(reload("hunter2"));
+    assert_int_equal(kv_erased_slot(kv), 77);
+    assert_true(is_lost(apply_all_once("both", both, 2)));
+    assert_true(is_lost(apply_once("list", list)));
+    assert_true(is_lost(apply_once("swap", swap("b"))));
+    assert_int_equal(apply_once("swap", swap("b")).status, CS_UPDATED);
+    assert_int_equal(apply_all_once("add", add, 2).value.bytes, 1 + ADDED_NAME_BYTES);
+    assert_true(view_is_text(apply_once("other", swap("c")).value, "new"));
+    assert_true(view_is_text(apply_once("count", count).value, "7"));
+    apply(OP_ERASE, "n", "");
+    assert_true(is_lost(apply_once("count", count)));
+}
+
+static void below_level_8_a_replay_only_hides_them(void **state)
+{
+    (void)state;
+    kv_destroy(&kv);
+    kv = kv_new();
+    kv_raise_level(kv, LEVEL_ERASE);
+    apply(OP_PUT, "b", "hunter2");
+    assert_true(view_is_text(apply_once("swap", swap("b")).value, "hunter2"));
     apply(OP_ERASE, "b", "");
-    reload();
-    const struct key_result replay = apply_once(swap, CASES_RIG_NOW_MS + 1);
-    assert_int_equal(replay.status, CS_UPDATED);
-    assert_false(replay.has_value);
-    assert_true(view_is_text(apply_once(count, CASES_RIG_NOW_MS + 1).value, "7"));
-    swap.key = view_of_text("c");
-    (void)apply_once(swap, CASES_RIG_NOW_MS + 1);
-    assert_true(view_is_text(apply_once(swap, CASES_RIG_NOW_MS + 1).value, "new"));
+    assert_true(reload("hunter2"));
+    kv_raise_level(kv, LEVEL_WHOLE_ERASE);
+    assert_true(is_lost(apply_once("swap", swap("b"))));
+    apply(OP_ERASE, "b", "");
+    assert_false(reload("hunter2"));
+}
+
+static void many_responses_are_erased_in_slices_during_a_save(void **state)
+{
+    (void)state;
+    enum { RESPONSES = 3000 };
+    struct cs_buffer records = {};
+    struct kv *before = nullptr;
+    for (int i = 0; i < RESPONSES; i++) {
+        char once[16];
+        (void)snprintf(once, sizeof once, "%d", i);
+        apply(OP_PUT, "b", "hunter2");
+        (void)apply_once(once, swap("b"));
+    }
+    kv_save_begin(kv, &records);
+    for (int round = 0; round < 2; round++) { // the second meets the replaced entries
+        kv_mark_after(kv, SLICE_WORK);
+        apply(OP_ERASE, "b", "");
+        assert_true(kv_needs_sweep(kv));
+        while (kv_needs_sweep(kv)) {
+            const uint64_t work = kv_work(kv);
+            kv_sweep(kv, SLICE_WORK);
+            assert_in_range(kv_work(kv) - work, 1, 3 * SLICE_WORK);
+            assert_int_equal(kv_save_next(kv, 1), KV_SAVE_MORE);
+        }
+    }
+    assert_true(finish_save(&records, "hunter2", &before));
+    kv_destroy(&before);
+    assert_false(reload("hunter2"));
+}
+
+static void compact_and_defragment(uint64_t mark, uint64_t slot)
+{
+    struct response response;
+    kv_note_slot(kv, slot);
+    kv_apply(kv, &(struct command){.op = {.number = OP_COMPACT, .amount = (int64_t)mark}},
+             CASES_RIG_NOW_MS, &response);
+    apply(OP_DEFRAGMENT, "", "");
+}
+
+static void defragment_erases_what_was_replaced_up_to_the_mark(void **state)
+{
+    (void)state;
+    const struct listing all = {.limit = 3};
+    compact_and_defragment(5, 10);
+    assert_int_equal(scan("a", all), SCAN_ERASED);
+    assert_int_equal(scan("b", all), SCAN_ERASED);
+    assert_int_equal(scan("c", all), SCAN_DONE);
+    assert_true(reload("new"));
+    compact_and_defragment(5, 11);
+    assert_int_equal(kv_erased_slot(kv), 10);
+    (void)apply_once("at the mark", swap("a"));
+    (void)apply_once("later", swap("b"));
+    compact_and_defragment(7, 12);
+    assert_int_equal(kv_erased_slot(kv), 12);
+    assert_true(is_lost(apply_once("at the mark", swap("a"))));
+    assert_true(view_is_text(apply_once("later", swap("b")).value, "new"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
@@ -195,7 +317,10 @@ int main(void)
         TEST(only_a_reader_of_the_value_fails),
         TEST(a_long_history_is_erased_in_slices_but_at_once_for_readers),
         TEST(a_saved_history_stays_erased),
-        TEST(an_earlier_stored_response_loses_what_it_read),
+        TEST(stored_responses_lose_the_values_of_the_erased_key),
+        TEST(below_level_8_a_replay_only_hides_them),
+        TEST(many_responses_are_erased_in_slices_during_a_save),
+        TEST(defragment_erases_what_was_replaced_up_to_the_mark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void each_operation_is_found_by_its_word(void **state)
             assert_int_equal(op_find(view_of_text(row->word)), number);
         }
     }
-    assert_int_equal(count, 51);
+    assert_int_equal(count, 52);
     assert_int_equal(op_find(view_of("put", 3)), OP_PUT);
     assert_int_equal(op_find(view_of("puts", 4)), 0);
     assert_int_equal(op_find(view_of("pu", 2)), 0);

@@ -93,6 +93,7 @@ static enum cs_status apply_slot(const char *name, struct cs_view payload)
     static struct slot_run run;
     samples.time_ms += SLOT_MS;
     const struct paxos_entry entry = {.type = PAXOS_ENTRY_BATCH,
+                                      .slot = 812,
                                       .time_ms = samples.time_ms};
     enum cs_status status = CS_OK;
     slot_begin(&run, samples.kv, &entry, payload);
@@ -608,6 +609,18 @@ static void write_suspension(void)
     save();
 }
 
+static void write_erasures(void)
+{
+    raise_level(LEVEL_WHOLE_ERASE);
+    APPLY("put with prev", CS_UPDATED,
+          .op = {.number = OP_PUT, .key = TEXT("b"), .flags = OPERATION_PREV},
+          .once = TEXT("erased"), .is_root = true);
+    APPLY("whole erase", CS_OK, .op = {.number = OP_ERASE, .key = TEXT("b")},
+          .is_root = true);
+    APPLY("defragment", CS_OK, .op = {.number = OP_DEFRAGMENT}, .is_root = true);
+    save();
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -647,6 +660,7 @@ static int make_samples(void **state)
     write_suspension();
     write_token_terms();
     write_conditional_change();
+    write_erasures();
     kv_destroy(&samples.kv);
     return 0;
 }

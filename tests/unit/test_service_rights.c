@@ -44,6 +44,7 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_TOKENS] = ADMIN,
     [OP_COMPACT] = ADMIN,
     [OP_ERASE] = ADMIN,
+    [OP_DEFRAGMENT] = ADMIN,
     [OP_AUTH_CHANGE] = ADMIN,
     [OP_AUTH_READ] = ADMIN,
     [OP_CALLERS] = ADMIN,

@@ -461,8 +461,9 @@ static void segments_that_a_peer_lacks_stay_if_they_fit(void **state)
         make_snapshot(fixture, slot);
         twin_set_base(fixture->twin, slot);
         struct wal_base base = fixture->twin->base;
-        base.keep =
-            (struct wal_keep){30, slot == 100 ? UINT64_MAX : LOG_FIXTURE_SEGMENT_BYTES};
+        base.keep = (struct wal_keep){
+            .slot = 30,
+            .bytes_max = slot == 100 ? UINT64_MAX : LOG_FIXTURE_SEGMENT_BYTES};
         assert_int_equal(wal_set_base(fixture->wal, &base), WAL_OK);
         remove_old_files(fixture);
         log_fixture_crash(fixture);
@@ -472,11 +473,42 @@ static void segments_that_a_peer_lacks_stay_if_they_fit(void **state)
     }
 }
 
+static void set_erasing_base(struct log_fixture *fixture, cs_slot slot, cs_slot erased)
+{
+    make_snapshot(fixture, slot);
+    twin_set_base(fixture->twin, slot);
+    struct wal_base base = fixture->twin->base;
+    base.keep.erased_slot = erased;
+    assert_int_equal(wal_set_base(fixture->wal, &base), WAL_OK);
+    remove_old_files(fixture);
+}
+
+static void the_segment_of_an_erasure_ends_once_and_goes_with_its_last_slot(void **state)
+{
+    struct log_fixture *fixture = *state;
+    write_log(fixture);
+    const cs_slot last = fixture->twin->length;
+    twin_decide(fixture->twin, last);
+    log_fixture_crash(fixture); // a start prepares the next segment
+    const uint64_t segment = fixture->wal->segment.number;
+    const cs_slot first = wal_log_file(fixture->wal, segment)->length + 1;
+    assert_true(first + 1 < last);
+    for (cs_slot slot = last - 2; slot <= last; slot++) {
+        set_erasing_base(fixture, slot, first);
+        log_fixture_crash(fixture);
+        assert_whole(fixture);
+        assert_int_equal(fixture->wal->segment.number, segment + 1);
+        assert_int_equal(fixture->recovery.first_slot, slot < last ? first : last + 1);
+    }
+    assert_int_equal(fixture->wal->superblock.deleted_segments, segment);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(segments_wholly_before_the_snapshot_are_deleted),
         TEST(segments_that_a_peer_lacks_stay_if_they_fit),
+        TEST(the_segment_of_an_erasure_ends_once_and_goes_with_its_last_slot),
         TEST(old_files_left_by_a_crash_are_removed_later),
         TEST(a_file_shrinks_only_under_its_prepare_name),
         TEST(the_end_of_an_earlier_removal_does_not_end_the_next),

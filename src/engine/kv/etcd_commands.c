@@ -5,6 +5,7 @@
 #include "engine/kv/etcd.h"
 
 #include "base/limits.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/state.h"
 #include "protocol/wire/announcement.h"
 
@@ -166,6 +167,10 @@ void kv_etcd_apply(struct kv *kv,
         break;
     case OP_COMPACT:
         compact(kv, command->op.amount, out_response);
+        break;
+    case OP_DEFRAGMENT:
+        kv_raise_level(kv, LEVEL_WHOLE_ERASE);
+        erasure_begin_compacted(kv);
         break;
     case OP_MEMBER_ENTRY:
         kv_raise_level(kv, LEVEL_MEMBER_TABLE);

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "engine/kv/auth/auth_commands.h"
 #include "engine/kv/auth/token_commands.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/etcd.h"
 #include "engine/kv/memory/compact.h"
 #include "engine/kv/pace.h"
@@ -105,6 +106,7 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
     sessions_end_all(&kv->sessions, session_gap);
     accounts_forget_key(&kv->accounts);
     urls_fini(&kv->urls);
+    kv->erased_slot = kv->erased_mark = kv->old_erased_slot = 0; // it has a new log
 }
 
 void kv_suspend_tokens(struct kv *kv)
@@ -165,20 +167,6 @@ static void apply_plain(struct kv *kv,
     (void)state_remove_owned(kv);
 }
 
-/* True if its response may have values of keys, besides the sum of an incr. */
-static bool
-has_read(const struct kv *kv, const struct command *command, enum cs_status status)
-{
-    struct branches branches;
-    bool reads = status == CS_PRECONDITION || !state_decode(kv, command, &branches);
-    for (uint32_t i = 0; !reads && i < branches.total.operation_count; i++) {
-        const struct operation *step = &branches.operations[i];
-        reads = !op_is_write(step->number) ||
-                (step->flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) != 0;
-    }
-    return reads;
-}
-
 static void apply_idempotent(struct kv *kv,
                              const struct command *command,
                              uint64_t time_ms,
@@ -188,20 +176,18 @@ static void apply_idempotent(struct kv *kv,
     case IDEMPOTENCY_NEW:
         txn_apply(kv, command, time_ms, out_response);
         if (out_response->result.status != CS_PRECONDITION) {
-            idempotency_store(&kv->idempotency, kv->level, command, time_ms,
+            idempotency_store(&kv->idempotency, kv->level, command, time_ms, &kv->effect,
                               out_response);
         } else if (!command->is_patient) {
             conditions_describe_failure(kv, command, out_response);
-            idempotency_store(&kv->idempotency, kv->level, command, time_ms,
+            idempotency_store(&kv->idempotency, kv->level, command, time_ms, &kv->effect,
                               out_response);
         }
         return;
     case IDEMPOTENCY_REPLAY:
         out_response->is_replay = true;
-        if (idempotency_precedes_erasure(&kv->idempotency, command) &&
-            has_read(kv, command, out_response->result.status)) {
-            idempotency_drop_reads(out_response, &kv->scratch->results);
-        }
+        idempotency_hide_erased(&kv->idempotency, command, out_response,
+                                &kv->scratch->results);
         return;
     case IDEMPOTENCY_DIFFERS:
         out_response->result.status = CS_ONCE_DIFFERS;
@@ -229,7 +215,7 @@ static void apply(struct kv *kv,
         token_commands_apply(kv, &command->op, out_response);
     } else if (command->op.number == OP_ERASE) {
         kv_raise_level(kv, LEVEL_ERASE);
-        state_erase(kv, command->op.key);
+        erasure_begin_key(kv, command->op.key);
         out_response->result =
             item_result(CS_OK, items_find(&kv->items, command->op.key));
     } else if (command->op.number == OP_AUTH_CHANGE) {

@@ -1,9 +1,9 @@
 #include "engine/kv/state.h"
 
 #include "base/check.h"
-#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/work.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/store/list_page.h"
 
@@ -228,13 +228,6 @@ static void continue_ending(struct kv *kv, uint64_t until_work)
     }
 }
 
-void state_erase(struct kv *kv, struct cs_view key)
-{
-    history_erase_begin(&kv->history, key, kv->revision);
-    kv->work += history_erase_continue(&kv->history, minus(kv->mark_at_work, kv->work));
-    idempotency_note_erasure(&kv->idempotency, kv->time_ms);
-}
-
 /* ---- pace.h -------------------------------------------------------------------------- */
 
 uint64_t kv_work(const struct kv *kv)
@@ -270,7 +263,7 @@ bool kv_is_complete(const struct kv *kv)
 
 bool kv_needs_sweep(const struct kv *kv)
 {
-    return kv_marked_count(kv) > 0 || kv->ending != 0 || history_is_erasing(&kv->history);
+    return kv_marked_count(kv) > 0 || kv->ending != 0 || erasure_is_running(kv);
 }
 
 void kv_sweep(struct kv *kv, uint64_t work)
@@ -286,9 +279,7 @@ void kv_sweep(struct kv *kv, uint64_t work)
     if (kv->ending != 0) {
         continue_ending(kv, until_work);
     }
-    if (history_is_erasing(&kv->history)) {
-        kv->work += history_erase_continue(&kv->history, work);
-    }
+    erasure_continue(kv, work);
     if (kv_marked_count(kv) == 0) {
         buffer_fini(&kv->marked);
         kv->swept_bytes = 0;

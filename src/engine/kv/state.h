@@ -60,6 +60,10 @@ struct kv {
     struct urls urls;
     struct member_table members;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
+    uint64_t slot;                // that is being applied
+    uint64_t erased_slot;         // of the last erasure (erasure.h)
+    uint64_t erased_mark;         // the compaction mark at the last Defragment
+    uint64_t old_erased_slot;     // of one below LEVEL_WHOLE_ERASE; no snapshot has it
     struct kv_counts counts;
     struct write_effect effect; // of the last command
     struct author *author;      // of the last command's changes; NULL: none
@@ -99,8 +103,6 @@ uint64_t state_remove_owned(struct kv *kv);
 bool state_remove_next_owned(struct kv *kv, uint64_t *count);
 /* Removes the lease, and deletes its keys in key order, as etcd does, in kv->revision. */
 void state_end_lease(struct kv *kv, struct lease *lease);
-/* Erases the key's old values (V8). The sweep does what the work budget does not allow. */
-void state_erase(struct kv *kv, struct cs_view key);
 
 /* True if the work budget (pace.h) is used up. */
 static inline bool state_is_spent(const struct kv *kv)

@@ -231,6 +231,8 @@ struct replica_storage {
 };
 
 struct replica_storage replica_storage_of(const struct replica *replica);
+/* True while the log or the snapshot may hold a value that was erased (S17). */
+bool replica_owes_erasure(const struct replica *replica);
 /* The free disk space that a saved history must leave (S10). UINT64_MAX: the disk is full. */
 uint64_t replica_reserve_bytes(const struct replica *replica);
 /* The snapshot from which a start would continue, once the log has taken all orders. */

@@ -328,6 +328,7 @@ struct saving {
     uint64_t base_bytes; // 0: unknown
     uint64_t base_ms;    // when it was finished; 0: before this start
     cs_slot compacted;   // the last slot that the log no longer has
+    cs_slot first_slot;  // wal_first_slot()
     bool is_flawed;      // it is damaged, or a file has vanished, so it must be replaced
     char damage[SNAPSHOT_ERROR_BYTES]; // why a restart could not load it; or ""
     // Back-pressure: the last sync of the log, while it is withheld from the core.
@@ -340,6 +341,8 @@ void saves_flush(struct replica *replica, bool is_busy);
 bool saves_is_writing(const struct saving *saving);
 /* True while writes should wait, because the old values that they save fill memory (S3). */
 bool saves_is_congested(const struct replica *replica);
+/* True if erased values call for a snapshot now (S17). */
+bool saves_is_erasure_due(const struct replica *replica);
 /* Requests a snapshot that begins after this call. */
 void saves_want(struct replica *replica);
 /* The same for a peer that is blocked without it: ends all holds, and retries a full disk soon. */

@@ -328,7 +328,8 @@ static void ask_for_slot(struct replica *replica)
     // it.
     bool is_empty = (replica->applied == begin && replica->saving.is_wanted) ||
                     (replica->applied == replica->saving.base.slot &&
-                     (replica->space.budget.wants_snapshot || replica->saving.is_flawed));
+                     (replica->space.budget.wants_snapshot || replica->saving.is_flawed ||
+                      (saves_is_erasure_due(replica) && !space_is_for_deletes(replica))));
     is_empty = (is_empty || paxos_config_of(replica->core)->is_adopted != 0) &&
                replica->now_ms >= inflight->ask_at_ms;
     if (!is_needed && !is_empty) {

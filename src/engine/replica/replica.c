@@ -104,6 +104,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->saving.base = recovery->base;
     replica->saving.log_bytes = recovery->log_bytes;
     replica->saving.compacted = recovered->cut;
+    replica->saving.first_slot = recovery->first_slot;
     make_core(replica, recovered);
     liveness_note_freshness(replica);
     reports_init(replica);
@@ -401,8 +402,10 @@ void replica_on_snapshot(struct replica *replica,
 void replica_on_compacted(struct replica *replica,
                           cs_slot slot,
                           struct paxos_digest chain,
+                          cs_slot first_slot,
                           uint64_t now_ms)
 {
+    replica->saving.first_slot = first_slot;
     saves_note_compacted(replica);
     log_repair_note_compacted(replica);
     replica_on_truncated(replica, slot, chain, now_ms);

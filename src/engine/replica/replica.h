@@ -184,10 +184,11 @@ void replica_on_slice(struct replica *replica,
 void replica_on_snapshot(struct replica *replica,
                          const struct snapshot_notice *notice,
                          uint64_t now_ms);
-/* `slot` is the last one that the log no longer has. */
+/* `slot` is the last one that the log no longer has. `first_slot` is wal_first_slot(). */
 void replica_on_compacted(struct replica *replica,
                           cs_slot slot,
                           struct paxos_digest chain,
+                          cs_slot first_slot,
                           uint64_t now_ms);
 /*
  * A read found that the log no longer has the slots up to `slot`. Unless set_base() was called,

@@ -8,8 +8,10 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits/memory.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/records/save.h"
 #include "engine/paxos/member_health.h"
+#include "engine/replica/inspect.h"
 #include "engine/replica/internal.h"
 
 enum {
@@ -48,6 +50,12 @@ enum {
     PENDING_SHARE = 4,
     PACE_MS = 5,     // between turns while writes may wait for a peer (S14)
     STUCK_MS = 2000, // without progress; writes then no longer wait for the worker
+};
+
+enum {
+    // Erasures cause a snapshot only so long after the last one, and so many times its duration.
+    ERASURE_PAUSE_MS = 5000,
+    ERASURE_PAUSE_FACTOR = 4,
 };
 
 /* The number distinguishes this file's notices from late ones of an aborted file. */
@@ -115,13 +123,31 @@ static bool awaits_turn(const struct replica *replica)
            replica->saving.log_bytes <= limit && space_allows_delay(replica);
 }
 
+/* The log has all slots after the snapshot, so this also covers a snapshot that is too old. */
+bool replica_owes_erasure(const struct replica *replica)
+{
+    const cs_slot erased = kv_erased_slot(replica->kv);
+    return erased > 0 && replica->saving.first_slot <= erased;
+}
+
+bool saves_is_erasure_due(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    const uint64_t pause_ms =
+        larger(ERASURE_PAUSE_MS,
+               ERASURE_PAUSE_FACTOR * minus(saving->durable_ms, saving->begun_ms));
+    return replica_owes_erasure(replica) &&
+           (saving->base_ms == 0 || replica->now_ms >= saving->base_ms + pause_ms);
+}
+
 static bool is_due(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
     uint64_t slots_max = replica->settings.snapshot_slots;
     return saving->is_wanted || saving->is_flawed ||
            (slots_max > 0 && replica->applied - saving->base.slot >= slots_max) ||
-           ((replica->space.budget.wants_snapshot || has_log_grown(replica)) &&
+           ((replica->space.budget.wants_snapshot || has_log_grown(replica) ||
+             saves_is_erasure_due(replica)) &&
             !awaits_turn(replica));
 }
 
@@ -440,7 +466,8 @@ static bool awaits_audit(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
     const struct replica_callbacks *callbacks = &replica->callbacks;
-    bool is_needed = (saving->is_wanted || saving->is_hurried || saving->is_flawed) &&
+    bool is_needed = (saving->is_wanted || saving->is_hurried || saving->is_flawed ||
+                      replica_owes_erasure(replica)) &&
                      replica->now_ms >= saving->durable_ms + AUDIT_GRACE_MS;
     if (callbacks->first_unaudited == NULL || is_needed || space_ends_holds(replica) ||
         saving->log_bytes > held_log_bytes(replica)) {
@@ -503,7 +530,9 @@ static void compact_log(struct replica *replica)
     CHECK(saving->head.slot <= replica->applied);
     CHECK(saving->head.slot <= replica->view.decided);
     struct wal_base base = snapshot_base_of(&saving->head);
-    base.keep = find_keep(replica);
+    base.keep = replica_owes_erasure(replica)
+                    ? (struct wal_keep){.erased_slot = kv_erased_slot(replica->kv)}
+                    : find_keep(replica);
     saving->stage = SAVE_COMPACTING;
     replica->callbacks.set_base(replica->callbacks.context, &base);
 }

@@ -1,6 +1,7 @@
 #include "engine/replica/slot.h"
 
 #include "base/level.h"
+#include "engine/kv/erasure.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/records/save.h"
 #include "engine/kv/response_limit.h"
@@ -26,6 +27,7 @@ void slot_begin(struct slot_run *run,
         run->reader.has_failed = true;
     }
     if (!run->reader.has_failed) {
+        kv_note_slot(kv, entry->slot);
         kv_raise_level(kv, level);
         if (revision != 0) {
             kv_jump_to(kv, revision);

@@ -12,6 +12,7 @@
 #include "engine/wal/snapshot_files.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 
 void wal_settle_begin(struct wal *wal)
 {
@@ -61,6 +62,31 @@ static uint64_t find_last_obsolete(const struct wal *wal, const struct wal_base 
     return is_kept ? unneeded : covered;
 }
 
+/*
+ * The first slot in the segments from this one on. The header's length covers damaged slots. The
+ * index covers those that were written again, after a truncation or for a repair.
+ */
+static cs_slot find_first_slot(const struct wal *wal, uint64_t segment)
+{
+    const cs_slot length = wal_log_file(wal, segment)->length;
+    const cs_slot first = length == UINT64_MAX ? 1 : length + 1;
+    for (size_t i = 0; i < wal->extents.count; i++) {
+        if (wal->extents.items[i].place.segment >= segment) {
+            return smaller(first, wal->extents.items[i].first);
+        }
+    }
+    return first;
+}
+
+cs_slot wal_first_slot(const struct wal *wal)
+{
+    const struct superblock *superblock = &wal->superblock;
+    const cs_slot next = superblock->base.slot + 1;
+    return wal->log_file_count == 0
+               ? next
+               : smaller(next, find_first_slot(wal, superblock->deleted_segments + 1));
+}
+
 enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base)
 {
     if (wal->has_failed) {
@@ -68,6 +94,11 @@ enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base)
     }
     CHECK(base->slot > wal->superblock.base.slot);
     CHECK(base->slot <= wal->state.length);
+    // Without a ready segment the log goes on in this one, and wal_first_slot() shows that.
+    if (find_first_slot(wal, wal->segment.number) <= base->keep.erased_slot &&
+        wal_has_next_segment(wal) && wal_end_segment(wal) == WAL_FAILED) {
+        return WAL_FAILED;
+    }
     wal->superblock.base = *base;
     wal->superblock.base.keep = (struct wal_keep){0};
     wal_forget_segments(wal, find_last_obsolete(wal, base));

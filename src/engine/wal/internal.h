@@ -136,6 +136,9 @@ enum wal_status wal_write_block(struct wal *wal,
                                 const struct wal_block_plan *plan,
                                 const struct log_state *after);
 
+/* Goes on in the next segment, although this one has room. WAL_FULL: nothing has changed. */
+enum wal_status wal_end_segment(struct wal *wal);
+
 /* Adds the entries of block wal->block to the index. */
 void wal_index_entries(struct wal *wal,
                        struct cs_view body,

@@ -68,7 +68,8 @@ static bool needs_old_space(const struct log_writer *log)
 
 static void report_compacted(struct log_writer *log)
 {
-    struct wal_completion completion = {.kind = WAL_COMPLETION_COMPACTED};
+    struct wal_completion completion = {.kind = WAL_COMPLETION_COMPACTED,
+                                        .first_slot = wal_first_slot(log->wal)};
     log->is_compacting = false;
     wal_find_compacted(log->wal, &completion.compacted_slot, &completion.compacted_chain);
     mailbox_send(log->completions, &completion);

@@ -317,6 +317,7 @@ static void describe(struct wal *wal, struct wal_recovery *out)
     out->core.length_chain = state->chain;
     out->base = wal->superblock.base;
     out->log_bytes = wal_bytes_after(wal, out->base.slot);
+    out->first_slot = wal_first_slot(wal);
     wal_find_compacted(wal, &out->core.cut, &out->core.cut_chain);
     // Not wal->block: each start adds an empty block, so enough restarts would let a disk that was
     // rolled back reach the number that its peers remember (G2).

@@ -47,6 +47,7 @@ struct wal_completion {
     uint64_t cookie;
     cs_slot compacted_slot; // COMPACTED, and SLICE with WAL_BEFORE: wal_find_compacted()
     struct paxos_digest compacted_chain;
+    cs_slot first_slot; // COMPACTED: wal_first_slot()
     bool has_space;
     enum wal_status status; // of SLICE, SPACE, VANISHED and FAILED
     struct wal_slice slice; // the receiver frees it: wal_slice_fini()

@@ -500,6 +500,17 @@ enum wal_status wal_seal(struct wal *wal)
     return status;
 }
 
+/* As after a commit, the new segment has a block, and the superblock is a new file. */
+enum wal_status wal_end_segment(struct wal *wal)
+{
+    enum wal_status status = next_segment(wal);
+    if (status == WAL_OK) {
+        wal->wants_seal = true;
+        status = wal_seal(wal);
+    }
+    return status == WAL_OK ? wal_renew_superblock(wal) : status;
+}
+
 enum wal_status wal_record_end(struct wal *wal)
 {
     if (wal->has_failed) {

@@ -109,6 +109,9 @@ enum wal_staleness {
 struct wal_keep { // a request to keep the slots after `slot` for a peer (S12)
     cs_slot slot;
     uint64_t bytes_max; // it is ignored if that takes more in additional segments
+    // The opposite request (S17): a last segment that holds this slot or an earlier one ends now,
+    // so that this compaction or the next can remove it. 0: none.
+    cs_slot erased_slot;
 };
 
 /*
@@ -134,6 +137,7 @@ struct wal_recovery {
     // Load this snapshot, then replay the slots after it. core.base is not below it.
     struct wal_base base;
     uint64_t log_bytes;      // approximate size of the log after that snapshot
+    cs_slot first_slot;      // wal_first_slot()
     uint64_t torn_blocks;    // zeroed at the end of the log: 0 or 1
     uint32_t damaged_places; // wal_damages()
     uint32_t fault_count;    // wal_faults()
@@ -242,6 +246,8 @@ enum wal_status wal_renew_superblock(struct wal *wal);
  * except those that base->keep asks for.
  */
 enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base);
+/* No segment has the bytes of an earlier slot, readable or not. At most the base's slot plus 1. */
+cs_slot wal_first_slot(const struct wal *wal);
 /* Finds the last slot that can no longer be read, and its chain: the base or an earlier slot. */
 void wal_find_compacted(struct wal *wal,
                         cs_slot *out_slot,

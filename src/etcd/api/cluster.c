@@ -483,24 +483,6 @@ static void receive_alarm(struct etcd_call *call, const ProtobufCMessage *messag
 const struct etcd_handler etcd_alarm_handler = {.state_bytes = sizeof(struct query),
                                                 .receive = receive_alarm};
 
-/* ---- Defragment: there is nothing to do ---- */
-
-static void finish_defragment(struct etcd_call *call, const struct cluster_report *report)
-{
-    (void)report;
-    Pb__HeaderResponse reply = PB__HEADER_RESPONSE__INIT;
-    reply.header = &call->header;
-    call_reply(call, &reply.base);
-}
-
-static void receive_defragment(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    begin(call, (struct query){.request = message, .finish = finish_defragment});
-}
-
-const struct etcd_handler etcd_defragment_handler = {.state_bytes = sizeof(struct query),
-                                                     .receive = receive_defragment};
-
 /* ---- MoveLeader ---- */
 
 static void move_leader(struct etcd_call *call, const struct cluster_report *report)

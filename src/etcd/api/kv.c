@@ -102,3 +102,25 @@ static void receive_compact(struct etcd_call *call, const ProtobufCMessage *mess
 }
 
 const struct etcd_handler etcd_compact_handler = {.receive = receive_compact};
+
+/* ---- Defragment: erases the values that Compact has given up (N7) ---- */
+
+/* Until all members are upgraded it erases nothing, like the older ones, and must not fail. */
+static void
+finish_defragment(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct response outcome = *response;
+    if (outcome.result.status == CS_OLD_RELEASE) {
+        outcome.result.status = CS_OK;
+    }
+    call_reply_header(call, context, &outcome);
+}
+
+static void receive_defragment(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    (void)message;
+    struct request request = {.command.op.number = OP_DEFRAGMENT};
+    (void)call_ask(call, &request, finish_defragment, nullptr);
+}
+
+const struct etcd_handler etcd_defragment_handler = {.receive = receive_defragment};

@@ -266,7 +266,8 @@ static void on_completion(struct engine *engine, struct wal_completion *completi
         log_line(LOG_LEVEL_DEBUG, "event=log_cut slot=%llu",
                  (unsigned long long)completion->compacted_slot);
         replica_on_compacted(replica, completion->compacted_slot,
-                             completion->compacted_chain, clock_now_ms());
+                             completion->compacted_chain, completion->first_slot,
+                             clock_now_ms());
         break;
     case WAL_COMPLETION_FAILED:
         fail_disk(engine, completion->message);

@@ -205,6 +205,8 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(COMPACT, compact, 29, LEVEL_BASE, OP_IS_WRITE, NEEDS_ADMIN, TAKES_AMOUNT,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    X(DEFRAGMENT, defragment, 56, LEVEL_WHOLE_ERASE, OP_IS_WRITE, NEEDS_ADMIN,           \
+      TAKES_NOTHING, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)              \
     X(ANNOUNCE, announce, 30, LEVEL_BASE, OP_IS_WRITE, NEEDS_ADMIN,                      \
       TAKES_KEY | TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)    \
     X(CLUSTER, cluster, 31, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,       \
@@ -283,7 +285,7 @@ enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 56 // larger than any
+        OP_NUMBERS = 57 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates
@@ -343,7 +345,8 @@ static inline bool op_changes_etcd(uint32_t number)
 {
     return number == OP_LEASE_GRANT || number == OP_LEASE_RENEW ||
            number == OP_LEASE_REVOKE || number == OP_COMPACT || number == OP_ANNOUNCE ||
-           number == OP_MEMBER_ENTRY || number == OP_AUTH_CHANGE;
+           number == OP_DEFRAGMENT || number == OP_MEMBER_ENTRY ||
+           number == OP_AUTH_CHANGE;
 }
 
 static inline bool op_takes(uint32_t number, uint32_t takes)

@@ -479,7 +479,8 @@ static void deliver_notices(struct nodes_node *node)
     struct wal_base base = keeper->base;
     keeper->base.slot = 0;
     if (base.slot != 0) {
-        replica_on_compacted(node->replica, base.slot, base.chain, node->nodes->now_ms);
+        replica_on_compacted(node->replica, base.slot, base.chain, base.slot + 1,
+                             node->nodes->now_ms);
     }
 }
 

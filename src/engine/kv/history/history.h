@@ -45,7 +45,9 @@ struct history {
     struct history_hold holds[HISTORY_HOLDERS];
     uint64_t appended_bytes; // of all records and old values so far, even dropped ones
     struct history_cut cut;
-    uint64_t erased_revision; // the state's, at the last erasure of this run; 0: none
+    uint64_t
+        erased_revision;    // the state's, at the last erasure of a key in this run; or 0
+    uint64_t erasure_count; // of this run; a change outdates the saved records
     uint64_t
         jump_end; // the revision to which the state last jumped (M8); 0: none is known
     // The rest is private (history_store.h).
@@ -68,8 +70,10 @@ struct history {
     uint64_t last_revision; // of the newest record
     uint64_t last_ms;
     uint64_t revision_start_bytes; // appended_bytes when that revision began
-    struct cs_buffer erasing_key;  // empty: no erasure is in progress
-    uint64_t erasing_position;     // it has passed the earlier records
+    struct cs_buffer erasing_key;  // empty: all keys
+    uint64_t erasing_revision;     // of the last records that the erasure affects
+    uint64_t
+        erasing_position; // it has passed the earlier records; 0: none is in progress
 };
 
 /*
@@ -130,15 +134,16 @@ struct history_appended history_append(struct history *history,
 void history_move_item(struct history *history, uint64_t position, struct item *item);
 
 /*
- * Erases the key's old values; the state is at this revision. Readers miss them at once. Nothing
- * may be appended until history_erase_continue() has visited all records.
+ * Erases the values that changes up to this revision have replaced: those of the key, or all if it
+ * is empty. Readers miss them at once. Nothing may be appended until history_erase_continue() has
+ * visited these records.
  */
 void history_erase_begin(struct history *history, struct cs_view key, uint64_t revision);
 /* Continues for about this much work, and returns its work. */
 uint64_t history_erase_continue(struct history *history, uint64_t work_max);
 static inline bool history_is_erasing(const struct history *history)
 {
-    return history->erasing_key.bytes > 0;
+    return history->erasing_position > 0;
 }
 
 /* True if history_trim() has something to do at this log time. */

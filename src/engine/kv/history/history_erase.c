@@ -1,5 +1,5 @@
 /*
- * history_erase.c - erases the old values of one key (V8).
+ * history_erase.c - erases old values: those of one key (V8), or all up to a revision (N7).
  *
  * The records stay, and the values keep their memory, filled with zeros. So the history's sizes and
  * its index do not change, and readers that need no value notice nothing.
@@ -25,10 +25,12 @@ static uint64_t erase_old_value(struct header *header)
 
 void history_erase_begin(struct history *history, struct cs_view key, uint64_t revision)
 {
-    CHECK(!history_is_erasing(history) && key.bytes > 0);
+    CHECK(!history_is_erasing(history));
     buffer_append(&history->erasing_key, key.data, key.bytes);
     history->erasing_position = history->tail;
-    history->erased_revision = revision;
+    history->erasing_revision = revision;
+    history->erasure_count++;
+    history->erased_revision = key.bytes > 0 ? revision : history->erased_revision;
 }
 
 uint64_t history_erase_continue(struct history *history, uint64_t work_max)
@@ -44,6 +46,7 @@ uint64_t history_erase_continue(struct history *history, uint64_t work_max)
     if (position == history->end) {
         buffer_fini(&history->erasing_key);
         history->erasing_key = (struct cs_buffer){0};
+        history->erasing_position = 0;
     }
     return work;
 }

@@ -120,7 +120,10 @@ static inline bool header_is_erased(const struct history *history,
 {
     return header->is_erased ||
            (history_is_erasing(history) &&
-            view_compare(header_key(header), view_of_buffer(&history->erasing_key)) == 0);
+            header->revision <= history->erasing_revision &&
+            (history->erasing_key.bytes == 0 ||
+             view_compare(header_key(header), view_of_buffer(&history->erasing_key)) ==
+                 0));
 }
 
 /* The offsets of the optional parts of a record. */

@@ -89,6 +89,18 @@ static bool load_mark(struct kv *kv, struct cs_view fields)
     return true;
 }
 
+static bool load_erased(struct kv *kv, struct cs_view fields)
+{
+    uint64_t words[3];
+    if (kv_record_take_words(fields, words, 3) != 3 || words[1] == 0 ||
+        kv->erased_slot != 0) {
+        return false;
+    }
+    kv->erased_slot = words[1];
+    kv->erased_mark = words[2];
+    return true;
+}
+
 /* The cluster has applied transactions. Only old snapshots depend on this for their level. */
 static bool load_txns(struct kv_load *load, struct cs_view fields)
 {
@@ -137,6 +149,8 @@ static bool load_later(struct kv_load *load, const struct state_record *record)
         return load_item(load, record);
     case KV_LATER_MARK:
         return load_mark(kv, fields);
+    case KV_LATER_ERASED:
+        return kv->level >= LEVEL_WHOLE_ERASE && load_erased(kv, fields);
     case KV_LATER_URL:
         return urls_load(&kv->urls, fields);
     case KV_LATER_MEMBER:

@@ -32,6 +32,7 @@
  *           In these two, each text has its length (4) before it, and a zero byte after it.
  *   SUSPENDED  2^16 + 8; the rest as in USER: a user that awaits its confirmation (U16)
  *   AUTHOR  2^16 + 9; its number, counted from 1; 1 for a child token; name
+ *   ERASED  2^16 + 10; the slot of the last erasure (erasure.h); the mark at the last Defragment
  *
  * An ITEM, EXPIRING or LEASED with an author has 2^31 added to the bytes of its key, and the
  * author's number (4) before the key. An AUTHOR precedes the first record that names it.
@@ -79,6 +80,7 @@ enum { // any other kind is a level
     KV_LATER_ACCOUNT,
     KV_LATER_SUSPENDED,
     KV_LATER_AUTHOR,
+    KV_LATER_ERASED,
     KV_LATER_END, // follows the last kind
 };
 

@@ -62,6 +62,10 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
         const uint64_t mark[] = {KV_LATER_MARK, kv_compaction_mark(kv)};
         kv_record_put_words(&save->kept, KV_RECORD_LATER, mark, 2);
     }
+    if (kv->erased_slot > 0) {
+        const uint64_t erased[] = {KV_LATER_ERASED, kv->erased_slot, kv->erased_mark};
+        kv_record_put_words(&save->kept, KV_RECORD_LATER, erased, 3);
+    }
     sessions_save(&kv->sessions, &save->kept);
     if (kv->level >= LEVEL_FIRST) { // false only before any level, or in old logs
         deletions_save(&kv->deletions, &save->authors, &save->deletions);

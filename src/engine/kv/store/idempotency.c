@@ -10,6 +10,7 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/tree.h"
+#include "base/work.h"
 #include "engine/kv/auth/users.h"
 #include "engine/kv/memory/cells.h"
 #include "engine/kv/records/record.h"
@@ -30,6 +31,14 @@ enum {
     EXPIRE_STEP_MS = 100, // between the empty slots of an idle leader that expire them
 };
 
+/* A tag tells whose values a response shows. Apart from these two, it is a hash of one key. */
+enum {
+    TAG_ANY = 0, // of several keys, or stored below LEVEL_WHOLE_ERASE
+    TAG_NONE = 1,
+    TAG_SHIFT = 8, // in WORD_STATUS
+    TAG_MASK = (1 << 23) - 1,
+};
+
 /* The table's own notes are entries of this user, so they are saved and digested like the rest. */
 #define NOTES_USER    ((UINT64_C(1) << USERS_ID_BITS) - 1)
 #define ERASURE_NOTE  "e"
@@ -40,7 +49,7 @@ enum word {
     WORD_TIME,         // log time (ms) of the request
     WORD_REQUEST_HIGH, // digest of the request
     WORD_REQUEST_LOW,
-    WORD_STATUS, // bits from 0: status 31, HAS_TEAM, branch 8, cause 8, operation 16
+    WORD_STATUS, // bits from 0: status 8, tag 23, HAS_TEAM, branch 8, cause 8, operation 16
     WORD_REVISION,
     WORD_ITEM_REVISION,
     WORD_CREATED_REVISION,
@@ -49,6 +58,7 @@ enum word {
     WORDS,
 };
 
+static_assert(CS_STATUS_COUNT <= UINT8_MAX, "WORD_STATUS");
 static_assert(LIMIT_ONCE_KEY_BYTES <= UINT8_MAX && USERS_ID_BITS <= 56, "WORD_KEY");
 
 struct entry {
@@ -75,6 +85,13 @@ static uint64_t user_of(const struct entry *entry)
 static size_t count_team_bytes(const uint64_t *words)
 {
     return (words[WORD_STATUS] & HAS_TEAM) != 0 ? sizeof(uint64_t) : 0;
+}
+
+static struct cs_view results_of(const struct entry *entry)
+{
+    const size_t key_bytes = key_of(entry).bytes;
+    return view_of(entry->data + key_bytes,
+                   entry->bytes - key_bytes - count_team_bytes(entry->words));
 }
 
 /* A team's slot keys are a holder of their own, so that its other keys cannot displace them. */
@@ -168,7 +185,7 @@ static bool unpack_status(uint64_t word, struct response *out_response)
     struct txn_trace course = {.branch = (uint8_t)(word >> 32),
                                .cause = (uint8_t)(word >> 40),
                                .operation = (uint16_t)(word >> 48)};
-    const uint32_t status = (uint32_t)(word & (HAS_TEAM - 1));
+    const uint32_t status = (uint8_t)word;
     out_response->result.status = (enum cs_status)status;
     out_response->trace = course;
     return status < CS_STATUS_COUNT && course.branch <= LIMIT_CASES &&
@@ -246,6 +263,9 @@ void idempotency_relink(struct idempotency *table, struct entry *old, struct ent
     TAILQ_REMOVE(&table->queue, old, by_time);
     if (table->save.next == old) {
         table->save.next = moved;
+    }
+    if (table->erasure.next == old) {
+        table->erasure.next = moved;
     }
     if (old->is_removed) {
         return;
@@ -423,15 +443,13 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
         request.low != words[WORD_REQUEST_LOW]) {
         return IDEMPOTENCY_DIFFERS;
     }
-    size_t key_bytes = command->once.bytes;
     (void)unpack_status(words[WORD_STATUS],
                         out_response); // idempotency_load() has checked it
     out_response->revision = words[WORD_REVISION];
     out_response->result.item_revision = words[WORD_ITEM_REVISION];
     out_response->result.created_revision = words[WORD_CREATED_REVISION];
     out_response->result.version = words[WORD_VERSION];
-    out_response->results = view_of(entry->data + key_bytes,
-                                    entry->bytes - key_bytes - count_team_bytes(words));
+    out_response->results = results_of(entry);
     return IDEMPOTENCY_REPLAY;
 }
 
@@ -453,8 +471,17 @@ static size_t find_value_limit(struct cs_view results)
     return LIMIT_ONCE_VALUE_BYTES;
 }
 
+/* The result of a failed condition is an error anyway. */
+static void drop_value(struct key_result *result)
+{
+    result->has_more_items |= result->has_value && result->status != CS_PRECONDITION;
+    result->has_value = false;
+    result->value = view_of(nullptr, 0);
+}
+
 /* A few large values would fill the table. Together the rest fits into one record (J3). */
-static void leave_out_values(struct cs_view results, struct cs_buffer *out)
+static void
+leave_out_values(uint32_t level, struct cs_view results, struct cs_buffer *out)
 {
     struct key_result result;
     size_t bytes_max = find_value_limit(results);
@@ -463,17 +490,35 @@ static void leave_out_values(struct cs_view results, struct cs_buffer *out)
             key_result_drop_reads(&result);
         }
         if (result.value.bytes > bytes_max && result.status != CS_CREATED) {
-            result.has_value = false;
-            result.value = view_of(NULL, 0);
+            result.has_value &= level >= LEVEL_WHOLE_ERASE; // earlier, nothing told of it
+            drop_value(&result);
         }
         key_result_pack(out, &result);
+    }
+}
+
+/* The entry gets other words and other bytes after its key, but keeps its place in time. */
+static void replace_entry(struct idempotency *table,
+                          struct entry *entry,
+                          const uint64_t *words,
+                          struct cs_view rest)
+{
+    uint8_t key[LIMIT_ONCE_KEY_BYTES];
+    const size_t key_bytes = key_of(entry).bytes;
+    struct entry *next = TAILQ_NEXT(entry, by_time);
+    memcpy(key, entry->data, key_bytes);
+    remove_entry(table, entry);
+    struct entry *added = add(table, words, view_of(key, key_bytes), rest);
+    CHECK(added != nullptr);
+    if (next != nullptr) {
+        TAILQ_REMOVE(&table->queue, added, by_time);
+        TAILQ_INSERT_BEFORE(next, added, by_time);
     }
 }
 
 /* Keeps the key, so a retry is not applied again but learns that its result is unknown (X6). */
 static void drop_results(struct idempotency *table, struct entry *entry)
 {
-    struct slot_key key;
     const uint64_t words[WORDS] = {
         [WORD_TIME] = entry->words[WORD_TIME],
         [WORD_REQUEST_HIGH] = entry->words[WORD_REQUEST_HIGH],
@@ -481,14 +526,7 @@ static void drop_results(struct idempotency *table, struct entry *entry)
         [WORD_STATUS] = CS_SESSION_STALE,
         [WORD_KEY] = entry->words[WORD_KEY],
     };
-    struct entry *next = TAILQ_NEXT(entry, by_time);
-    memcpy(key.bytes, entry->data, sizeof key.bytes);
-    remove_entry(table, entry);
-    struct entry *rest =
-        add(table, words, view_of(key.bytes, sizeof key.bytes), view_of(NULL, 0));
-    CHECK(rest != NULL && next != NULL); // the newest entry always fits
-    TAILQ_REMOVE(&table->queue, rest, by_time);
-    TAILQ_INSERT_BEFORE(next, rest, by_time);
+    replace_entry(table, entry, words, view_of(nullptr, 0));
 }
 
 /* A call slot has one call at a time, so the response of its previous call is obsolete (X6). */
@@ -514,12 +552,44 @@ static void evict_for(struct idempotency *table, const struct entry *entry)
     }
 }
 
+static uint64_t tag_of_key(struct cs_view key)
+{
+    return digest_64(key.data, key.bytes, 0) % (TAG_MASK - TAG_NONE) + TAG_NONE + 1;
+}
+
+static uint64_t tag_of_operation(const struct operation *operation)
+{
+    const uint32_t number = operation->number;
+    if (op_is_write(number) && number != OP_INCR &&
+        (operation->flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) == 0) {
+        return TAG_NONE;
+    }
+    return number == OP_LIST || op_effect(number) == EFFECT_CLEARS
+               ? TAG_ANY
+               : tag_of_key(operation->key);
+}
+
+static uint64_t find_tag(const struct write_effect *effect, enum cs_status status)
+{
+    uint64_t tag = status == CS_PRECONDITION ? TAG_ANY : TAG_NONE;
+    for (uint32_t i = 0; i < effect->operation_count && tag != TAG_ANY; i++) {
+        const uint64_t own = tag_of_operation(&effect->operations[i]);
+        if (own != TAG_NONE && own != tag) {
+            tag = tag == TAG_NONE ? own : TAG_ANY;
+        }
+    }
+    return tag;
+}
+
 void idempotency_store(struct idempotency *table,
                        uint32_t level,
                        const struct command *command,
                        uint64_t time_ms,
+                       const struct write_effect *effect,
                        const struct response *response)
 {
+    const uint64_t tag =
+        level >= LEVEL_WHOLE_ERASE ? find_tag(effect, response->result.status) : TAG_ANY;
     struct cs_digest request = digest_request(command);
     const uint64_t team = users_team_of(table->users, command->user);
     const bool is_child = team != command->user;
@@ -527,7 +597,8 @@ void idempotency_store(struct idempotency *table,
         [WORD_TIME] = time_ms,
         [WORD_REQUEST_HIGH] = request.high,
         [WORD_REQUEST_LOW] = request.low,
-        [WORD_STATUS] = pack_status(level, response) | (is_child ? HAS_TEAM : 0),
+        [WORD_STATUS] =
+            pack_status(level, response) | tag << TAG_SHIFT | (is_child ? HAS_TEAM : 0),
         [WORD_REVISION] = response->revision,
         [WORD_ITEM_REVISION] = response->result.item_revision,
         [WORD_CREATED_REVISION] = response->result.created_revision,
@@ -538,7 +609,7 @@ void idempotency_store(struct idempotency *table,
         0}; // the bytes after the key, unless they are just the results
     struct cs_view results = response->results;
     if (results.bytes > LIMIT_ONCE_VALUE_BYTES) {
-        leave_out_values(results, &rest);
+        leave_out_values(level, results, &rest);
     } else if (is_child) {
         buffer_append(&rest, results.data, results.bytes);
     }
@@ -559,35 +630,95 @@ void idempotency_store(struct idempotency *table,
 
 /* ---- erasures ------------------------------------------------------------------------ */
 
-/* The note outlasts all earlier entries. */
+/* Appends the results without values and items. The names of added keys stay. */
+static void drop_values(struct cs_view results, struct cs_buffer *out)
+{
+    struct key_result result;
+    while (key_result_take(&results, &result)) {
+        key_result_drop_reads(&result);
+        if (result.status != CS_CREATED || result.value.bytes < ADDED_NAME_BYTES) {
+            drop_value(&result);
+        }
+        key_result_pack(out, &result);
+    }
+}
+
+static bool may_show_erased(const struct idempotency_erasure *erasure,
+                            const struct entry *entry)
+{
+    const uint64_t tag = entry->words[WORD_STATUS] >> TAG_SHIFT & TAG_MASK;
+    return tag != TAG_NONE && results_of(entry).bytes > 0 &&
+           entry->words[WORD_REVISION] <= erasure->revision &&
+           (tag == TAG_ANY || erasure->tag == TAG_ANY || tag == erasure->tag);
+}
+
+/* Returns the work. */
+static uint64_t erase_entry(struct idempotency *table, struct entry *entry)
+{
+    const struct cs_view results = results_of(entry);
+    struct cs_buffer rest = {};
+    uint64_t words[WORDS];
+    memcpy(words, entry->words, sizeof words);
+    words[WORD_STATUS] &= ~((uint64_t)TAG_MASK << TAG_SHIFT);
+    words[WORD_STATUS] |= TAG_NONE << TAG_SHIFT;
+    drop_values(results, &rest);
+    buffer_append(&rest, results.data + results.bytes, count_team_bytes(words));
+    replace_entry(table, entry, words, view_of_buffer(&rest));
+    buffer_fini(&rest);
+    return WORK_OF_STEP + results.bytes / WORK_COPIED_BYTES;
+}
+
+/* A running save frees the removed entries, so an erasure must not pause at one. */
+static struct entry *skip_removed(struct entry *entry)
+{
+    while (entry != nullptr && entry->is_removed) {
+        entry = TAILQ_NEXT(entry, by_time);
+    }
+    return entry;
+}
+
+void idempotency_erase_begin(struct idempotency *table,
+                             struct cs_view key,
+                             uint64_t revision)
+{
+    CHECK(!idempotency_is_erasing(table));
+    table->erasure =
+        (struct idempotency_erasure){.next = skip_removed(TAILQ_FIRST(&table->queue)),
+                                     .tag = key.bytes > 0 ? tag_of_key(key) : TAG_ANY,
+                                     .revision = revision};
+}
+
+uint64_t idempotency_erase_continue(struct idempotency *table, uint64_t work_max)
+{
+    struct idempotency_erasure *erasure = &table->erasure;
+    uint64_t work = 0;
+    while (erasure->next != nullptr && work <= work_max) {
+        struct entry *entry = erasure->next;
+        erasure->next = skip_removed(TAILQ_NEXT(entry, by_time));
+        work += WORK_OF_VISIT;
+        work += may_show_erased(erasure, entry) ? erase_entry(table, entry) : 0;
+    }
+    return work;
+}
+
 void idempotency_note_erasure(struct idempotency *table, uint64_t time_ms)
 {
     put_note(table, ERASURE_NOTE, 0, time_ms);
 }
 
-bool idempotency_precedes_erasure(const struct idempotency *table,
-                                  const struct command *command)
+void idempotency_hide_erased(const struct idempotency *table,
+                             const struct command *command,
+                             struct response *replay,
+                             struct cs_buffer *storage)
 {
-    const struct entry *erasure = find_note(table, ERASURE_NOTE);
+    const struct entry *note = find_note(table, ERASURE_NOTE);
     const struct entry *entry = find_from(table, command->user, command->once);
-    return erasure != NULL && entry != NULL &&
-           entry->words[WORD_TIME] <= erasure->words[WORD_TIME];
-}
-
-void idempotency_drop_reads(struct response *response, struct cs_buffer *storage)
-{
-    struct key_result result;
-    storage->bytes = 0;
-    while (key_result_take(&response->results, &result)) {
-        key_result_drop_reads(&result);
-        if (result.has_value && result.status != CS_CREATED) { // that is a key's name
-            result.has_more_items |= result.status == CS_OK;
-            result.has_value = false;
-            result.value = view_of(NULL, 0);
-        }
-        key_result_pack(storage, &result);
+    if (note != nullptr && entry != nullptr &&
+        entry->words[WORD_TIME] <= note->words[WORD_TIME]) {
+        storage->bytes = 0;
+        drop_values(replay->results, storage);
+        replay->results = view_of_buffer(storage);
     }
-    response->results = view_of_buffer(storage);
 }
 
 /* ---- as records ---------------------------------------------------------------------- */

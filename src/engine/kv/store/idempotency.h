@@ -50,6 +50,11 @@ struct idempotency {
         uint64_t removed_count; // of those, the ones that are only in the queue
         uint32_t number;
     } save;
+    struct idempotency_erasure {
+        struct entry *next; // never a removed one; NULL: no erasure is in progress
+        uint64_t tag;       // of the erased key
+        uint64_t revision;  // later responses keep their values
+    } erasure;
 };
 
 enum idempotency_verdict {
@@ -84,20 +89,37 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
                                           uint32_t level,
                                           const struct command *command,
                                           struct response *out_response);
-/* Stores the response, without values and items above LIMIT_ONCE_VALUE_BYTES. */
+/* Stores the response of this effect, without values and items above LIMIT_ONCE_VALUE_BYTES. */
 void idempotency_store(struct idempotency *table,
                        uint32_t level,
                        const struct command *command,
                        uint64_t time_ms,
+                       const struct write_effect *effect,
                        const struct response *response);
 
-/* A stored response does not name its keys, so any of them may hold an erased value (V8). */
+/* ---- erasures (V12) ---------------------------------------------------------------- */
+
+/*
+ * Drops the values of the responses up to this revision that may show the key; an empty key stands
+ * for all. No request may use the table until idempotency_erase_continue() has visited all entries.
+ */
+void idempotency_erase_begin(struct idempotency *table,
+                             struct cs_view key,
+                             uint64_t revision);
+/* Continues for about this much work, and returns its work. */
+uint64_t idempotency_erase_continue(struct idempotency *table, uint64_t work_max);
+static inline bool idempotency_is_erasing(const struct idempotency *table)
+{
+    return table->erasure.next != nullptr;
+}
+
+/* Below LEVEL_WHOLE_ERASE an erasure only leaves a note, which outlasts all earlier entries. */
 void idempotency_note_erasure(struct idempotency *table, uint64_t time_ms);
-/* True if the command's response was stored before an erasure. */
-bool idempotency_precedes_erasure(const struct idempotency *table,
-                                  const struct command *command);
-/* Removes all values and items from the response's results, which then are in `storage`. */
-void idempotency_drop_reads(struct response *response, struct cs_buffer *storage);
+/* Drops the values of a replay that is older than that note. Its results then are in `storage`. */
+void idempotency_hide_erased(const struct idempotency *table,
+                             const struct command *command,
+                             struct response *replay,
+                             struct cs_buffer *storage);
 
 /* ---- as records (record.h) --------------------------------------------------------- */
 

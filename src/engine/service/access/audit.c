@@ -94,6 +94,7 @@ bool audit_covers(const struct audit *audit, uint32_t operation)
     }
     return settings->security != SERVICE_OPEN || settings->audits_writes ||
            operation == OP_AUTH_CHANGE || operation == OP_ERASE ||
+           operation == OP_DEFRAGMENT ||
            kv_auth_is_enabled(replica_state(audit->replica));
 }
 
