@@ -5,7 +5,7 @@
  *
  * A witness applies the chosen log, as the disks hold it, to a state of its own. The judges see
  * that state before and after each command, and know from the clients what the command was for.
- * They do not predict results: they say which changes and responses a user was promised never to see.
+ * They predict no results: they look for changes and responses that a promise rules out.
  *
  *   promises.c         the sort of world, its clocks, and the way of a call
  *   promise_calls.c    what is sent
@@ -63,7 +63,7 @@ typedef uint64_t wall_clock(void);
 /* Runs the first world once more, with these clients. False: see world->violation. */
 bool promises_run(struct world *world, uint64_t seed, bool is_tracing);
 
-/* Adapts the swarm, before the nodes are reset. Without swarm_options.has_promises it only frees. */
+/* Adapts the swarm, before the nodes are reset. In other worlds it does nothing. */
 void promises_reset(struct world *world, uint64_t seed);
 void promises_destroy(struct promises **promises);
 
