@@ -3,8 +3,8 @@
 
     CONSENS_TOKEN=ROOT_TOKEN tokens.py CA_FILE SEED REQUESTS URL...
 
-Random callers add, change and remove a few tokens, and use them, each request on a random node. Each status,
-each list and each key's author must be the model's. It removes the tokens with its names.
+Random callers add, declare, change, throttle and remove a few tokens, and use them, each request on a random node.
+Each status, each list and each key's author must be the model's. It removes the tokens with its names.
 """
 import collections
 import http.client
@@ -21,6 +21,7 @@ PREFIXES = ["m/", "m/p/", "n/"]
 KEYS = ["m/k", "m/p/k", "n/k"]
 NO_RIGHTS = {"read": [], "write": [], "monitor": False, "admin": False}
 SHORT_MS = 1  # such a token has expired by the next request
+CHILD_MS = 86400000
 
 
 def parent_of(name):
@@ -46,6 +47,7 @@ class Model:
     def __init__(self, root_secret):
         self.tokens = {"root": {**NO_RIGHTS, "admin": True, "secret": root_secret}}
         self.authors = dict.fromkeys(KEYS, "root")
+        self.throttled = set()
 
     def line_of(self, name):
         return [self.tokens[each] for each in (name, parent_of(name)) if each]
@@ -67,10 +69,25 @@ class Model:
                 return 409
             if exceeds(terms, parent):
                 return 403
-        if name in self.tokens and not (parent_of(name) and self.has_expired(name)):
+        former = self.tokens.get(name)
+        is_same = former and former["secret"] == terms.get("token")
+        has_expired = former and self.has_expired(name)
+        token = {**NO_RIGHTS, **terms, "secret": terms.get("token"), "expires": None}
+        if not former or has_expired and parent_of(name) and not is_same:
+            self.tokens[name] = {"ttl_ms": CHILD_MS if parent_of(name) else 0, **token}
+            return 201
+        if has_expired and (is_same or "ttl_ms" not in terms):
             return 412
-        self.tokens[name] = {**NO_RIGHTS, **terms}
-        return 201
+        token = {"ttl_ms": former["ttl_ms"], "quota_bytes": former.get("quota_bytes"), **token}
+        if is_same and summary(token) == summary(former):
+            return 200
+        if not terms.get("replace"):
+            return 412
+        if "ttl_ms" not in terms or is_same and token["ttl_ms"] == former["ttl_ms"]:
+            token["expires"] = former["expires"]
+        self.remove(name, None)
+        self.tokens[name] = token
+        return 200
 
     def set(self, name, terms):
         if name not in self.tokens:
@@ -78,6 +95,8 @@ class Model:
         if parent_of(name) and exceeds(terms, self.tokens[parent_of(name)]):
             return 403
         self.tokens[name].update({**(NO_RIGHTS if terms.keys() & NO_RIGHTS else {}), **terms})
+        if "ttl_ms" in terms:
+            self.tokens[name]["expires"] = None
         return 200
 
     def remove(self, name, _):
@@ -96,7 +115,38 @@ def draw_terms(chance):
 
 
 def summary(token):
-    return [token.get(field) or None for field in (*NO_RIGHTS, "delegate", "quota_bytes")]
+    return [token.get(field) or None for field in (*NO_RIGHTS, "delegate", "quota_bytes", "ttl_ms")]
+
+
+def declare(model, chance, name, terms):
+    """Most declarations repeat the token's secret and rights, with few changes."""
+    former = model.tokens.get(name)
+    if former and chance.random() < 0.7:
+        kept = [*NO_RIGHTS, "delegate"] + [term for term in ("ttl_ms", "quota_bytes") if chance.random() < 0.5]
+        changes = terms if chance.random() < 0.4 else {}
+        terms = {**{field: former[field] for field in kept if former.get(field) is not None}, **changes}
+    is_same = former and chance.random() < 0.8
+    secret = former["secret"] if is_same else f"cs1_{chance.getrandbits(256):064x}_{0:064}"
+    return {**terms, "token": secret, "replace": chance.random() < 0.7}
+
+
+def check_list(model, caller, body):
+    """An expiry that the model has seen stays until a request names another TTL."""
+    listed = {token["name"]: token for token in json.loads(body)["tokens"] if token["name"] in NAMES}
+    managed = {name: model.tokens[name] for name in NAMES if name in model.tokens and model.manages(caller, name)}
+    assert listed.keys() == managed.keys(), (caller, listed, managed)
+    for name, token in managed.items():
+        assert summary(listed[name]) == summary(token), (caller, listed[name], token)
+        if not parent_of(name):
+            token["expires"] = token["expires"] or listed[name].get("expires")
+            assert listed[name].get("expires") == token["expires"], (listed[name], token)
+
+
+def throttle(model, chance, send):
+    name = chance.choice(sorted(model.throttled) or NAMES)
+    model.throttled ^= {name}
+    order = {"caller": name, "rate": 0, "seconds": 600 if name in model.throttled else 0}
+    return "throttle", send(model.tokens["root"]["secret"], "POST", "/-/brake", json.dumps(order))[0], 200
 
 
 def step(model, chance, secrets, send):
@@ -104,7 +154,9 @@ def step(model, chance, secrets, send):
     caller = chance.choice([name for name in model.tokens for _ in range(3)] + list(secrets))
     secret = model.tokens[caller]["secret"] if caller in model.tokens else secrets[caller]
     denied = 401 if caller not in model.tokens or model.has_expired(caller) else 0
-    kind = chance.choice(["add", "add", "add", "set", "set", "remove", "read", "write", "write", "list"])
+    kind = chance.choice(["add", "declare", "declare", "declare", "set", "set", "remove", "read", "write", "write", "list"])
+    if chance.random() < 0.04:
+        return throttle(model, chance, send)
     if kind in ("read", "write"):
         key = chance.choice(KEYS)
         status, body = (send(secret, "POST", "/-/json/get", json.dumps({"key": key})) if kind == "read"
@@ -113,24 +165,25 @@ def step(model, chance, secrets, send):
             model.authors[key] = caller
         elif status == 200:
             assert json.loads(body)["user"] == model.authors[key], (body, model.authors)
-        return kind, status, denied or (200 if model.may(caller, kind, key) else 403)
+        served = 429 if model.throttled & {caller, parent_of(caller)} else 200
+        return kind, status, denied or (served if model.may(caller, kind, key) else 403)
     if kind == "list":
         status, body = send(secret, "GET", "/-/tokens", None)
         wanted = denied or (200 if model.manages(caller, caller + "/any") else 403)
         if status == wanted == 200:
-            listed = {token["name"]: summary(token) for token in json.loads(body)["tokens"] if token["name"] in NAMES}
-            managed = {name: summary(model.tokens[name]) for name in NAMES if name in model.tokens and model.manages(caller, name)}
-            assert listed == managed, (caller, listed, managed)
+            check_list(model, caller, body)
         return kind, status, wanted
     name, terms = chance.choice(NAMES), draw_terms(chance)
     if chance.random() < (0.05 if parent_of(name) else 0.8):
         terms["delegate"] = chance.random() < 0.9
-    method = {"add": "PUT", "set": "PATCH", "remove": "DELETE"}[kind]
+    if kind == "declare":
+        terms = declare(model, chance, name, terms)
+    method = {"declare": "PUT", "add": "PUT", "set": "PATCH", "remove": "DELETE"}[kind]
     path = "/-/tokens/" + name.replace("/", chance.choice(["/", "%2F"]))
     status, body = send(secret, method, path, None if kind == "remove" else json.dumps(terms))
-    wanted = denied or (getattr(model, kind)(name, terms) if model.manages(caller, name) else 403)
+    wanted = denied or (getattr(model, kind.replace("declare", "add"))(name, terms) if model.manages(caller, name) else 403)
     if wanted == 201:
-        secrets[name] = model.tokens[name]["secret"] = body.strip()
+        secrets[name] = model.tokens[name]["secret"] = terms.get("token") or body.strip()
     if terms.get("ttl_ms") == SHORT_MS:
         time.sleep(2 * SHORT_MS / 1000)
     return kind, status, wanted
@@ -161,6 +214,8 @@ def main(ca_file, seed, request_count, *urls):
         if status != wanted:
             sys.exit("\n".join([*recent, f"request {number} of seed {seed}: the model has {wanted}"]))
         seen.add((kind, status))
+    while model.throttled:
+        throttle(model, chance, send)
     print(f"{len(seen)} kinds of outcomes agree")
 
 

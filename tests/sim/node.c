@@ -139,12 +139,11 @@ make_service(struct world *world, struct node *node, const struct wal_recovery *
         .audited_slot = auditing_restart(node, recovery),
         .etcd_url = swarm->has_etcd ? "http://sim" : NULL,
         .security = swarm->has_tokens || swarm->has_etcd ? SERVICE_MIXED : SERVICE_OPEN};
-    const struct service_callbacks callbacks = {
-        .context = &contexts[node->index],
-        .respond = answer,
-        .audit = auditing_take_line,
-        .send_event = tell,
-        .wall_us = swarm->has_tokens ? clock_read_wall_us : NULL};
+    const struct service_callbacks callbacks = {.context = &contexts[node->index],
+                                                .respond = answer,
+                                                .audit = auditing_take_line,
+                                                .send_event = tell,
+                                                .wall_us = tokens_clock_of(world, node)};
     node->service = service_new(node->replica, &settings, &callbacks);
 }
 

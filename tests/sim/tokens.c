@@ -1,13 +1,17 @@
 /*
- * Each token is added by one call only, so a token that was removed stays removed. Tokens come in
- * threes: an admin's, a parent's, and its child's. No call extends a token or grants a right.
+ * Tokens come in threes: an admin's, a parent's, and its child's. No call may extend a token or
+ * grant a right, so a token that was lost stays lost. Half of the threes are narrowed and removed.
+ * The others are declared again: unchanged, or with a change that replaces the parent.
  * Calls prefer the newest tokens, whose news has not reached all nodes.
  */
 #include "sim/tokens.h"
 
 #include "sim/world.h"
 
+#include "base/extremes.h"
+#include "base/level.h"
 #include "protocol/wire/user.h"
+#include "sim/machines.h"
 
 #include <stdio.h>
 
@@ -21,10 +25,81 @@ enum {
                1000, // before the first phase ends: its calls must not disturb the next
     NAME_BYTES = 32,
     TTL_MAX_MS = 3000,
+    QUOTA_BYTES = 1 << 30,
+    JUMP_PERMILLE = 300,    // of the calls to a node whose wall clock jumps
+    REPORT_DELAY_MS = 2000, // of the report of a clock, at most
 };
+
+enum fate { FATE_REMOVED, FATE_DECLARED, FATE_REPLACED };
 
 #define MISSING_KEY "u/no ne" // no member can have this name, so an order changes nothing
 #define NO_BRAKE    "{\"caller\": \"nobody\", \"seconds\": 0}"
+
+/* ---- wall clocks ---- */
+
+static struct world *clocks_world;
+
+/* Follows the node's monotonic clock, by which it advances the clocks of its peers. */
+static struct token_clock *watch_clock(struct world *world, const struct node *node)
+{
+    struct token_clock *clock = &world->tokens.clocks[node->index];
+    const int64_t lead_us = (int64_t)clock_own_us(world, node) - (int64_t)world->now_us;
+    if (clock->life != node->life || lead_us < clock->least_lead_us) {
+        clock->least_lead_us = lead_us;
+    }
+    if (clock->life != node->life || lead_us > clock->most_lead_us) {
+        clock->most_lead_us = lead_us;
+    }
+    clock->life = node->life;
+    return clock;
+}
+
+/* By how much the node may misjudge the time. With right clocks, it must not at all. */
+static uint64_t find_slack_us(struct world *world, const struct node *node)
+{
+    const struct token_clock *clock = watch_clock(world, node);
+    const uint64_t drift_us = (uint64_t)(clock->most_lead_us - clock->least_lead_us);
+    return world->tokens.wrong_mask == 0 && drift_us < MAJORITY_CLOCK_SLACK_MS * MS / 2
+               ? 0
+               : drift_us + REPORT_DELAY_MS * MS;
+}
+
+static uint64_t read_wall_us(uint32_t seat)
+{
+    return clock_read_wall_us() +
+           (uint64_t)watch_clock(clocks_world, &clocks_world->nodes[seat])->error_us;
+}
+
+#define SEATS(X) X(0) X(1) X(2) X(3) X(4)
+#define X(seat)                                                                          \
+    static uint64_t read_wall_us_##seat(void)                                            \
+    {                                                                                    \
+        return read_wall_us(seat);                                                       \
+    }
+SEATS(X)
+#undef X
+
+tokens_wall_clock *tokens_clock_of(struct world *world, const struct node *node)
+{
+#define X(seat) read_wall_us_##seat,
+    static tokens_wall_clock *const CLOCKS[] = {SEATS(X)};
+#undef X
+    static_assert(NODES_MAX <= sizeof CLOCKS / sizeof *CLOCKS);
+    clocks_world = world;
+    return world->swarm.has_tokens ? CLOCKS[node->index] : nullptr;
+}
+
+static void maybe_set_clock(struct world *world, const struct node *node)
+{
+    static const int64_t ERRORS_S[] = {0, 30, -30, -3600, 365 * 86400, -365 * 86400};
+    if ((world->tokens.wrong_mask >> node->index & 1) != 0 &&
+        random_permille(&world->token_random, JUMP_PERMILLE)) {
+        const int64_t error_s = ERRORS_S[random_below(
+            &world->token_random, sizeof ERRORS_S / sizeof *ERRORS_S)];
+        world->tokens.clocks[node->index].error_us = error_s * (int64_t)SECOND;
+        TRACE(world, node, "its wall clock is now off by %lld s", (long long)error_s);
+    }
+}
 
 /* ---- what is sent ---- */
 
@@ -43,9 +118,17 @@ void tokens_reset(struct world *world)
     clock_set_wall(world);
     world->tokens.token_count = 0;
     world->tokens.call_count = 0;
-    if (world->swarm.has_tokens) {
-        plan(world);
+    world->tokens.wrong_mask = 0;
+    memset(world->tokens.clocks, 0, sizeof world->tokens.clocks);
+    if (!world->swarm.has_tokens) {
+        return;
     }
+    const uint32_t count = world->swarm.node_count;
+    const bool has_wrong = random_permille(&world->token_random, 600);
+    for (uint32_t i = 0; has_wrong && i < (count - 1) / 2; i++) {
+        world->tokens.wrong_mask |= 1u << random_below(&world->token_random, count);
+    }
+    plan(world);
 }
 
 static bool is_admin(uint32_t token)
@@ -62,6 +145,13 @@ static bool is_child(uint32_t token)
 static uint32_t head_of(uint32_t token)
 {
     return is_child(token) ? token - 1 : token;
+}
+
+static enum fate fate_of(uint32_t token)
+{
+    return token / 3 % 2 == 1   ? FATE_REMOVED
+           : token / 3 % 4 == 0 ? FATE_REPLACED
+                                : FATE_DECLARED;
 }
 
 static bool may_manage(uint32_t caller, uint32_t target)
@@ -89,6 +179,25 @@ static void maybe_administer(struct token_call *call)
     }
 }
 
+/* It has the name of a child that never expires, and another secret. */
+static bool is_usurper(const struct sim_tokens *tokens, const struct token_call *call)
+{
+    return call->is_repeated && is_child(call->target) && (call->variant & 2) != 0 &&
+           tokens->tokens[call->target].ttl_ms == 0 &&
+           tokens->tokens[head_of(call->target)].ttl_ms == 0;
+}
+
+/* Turns a call that would narrow or remove a token into a declaration of it. */
+static void declare_again(struct sim_tokens *tokens, struct token_call *call)
+{
+    const bool is_replaced = fate_of(call->target) == FATE_REPLACED;
+    call->target = is_replaced ? head_of(call->target) : call->target;
+    struct sim_token *token = &tokens->tokens[call->target];
+    call->is_repeated = token->has_terms;
+    call->operation = call->is_repeated ? OP_TOKEN_ADD : OP_GET;
+    token->is_threatened = token->is_threatened || (call->is_repeated && is_replaced);
+}
+
 static struct token_call draw_call(struct world *world)
 {
     static const uint32_t OPERATIONS[] = {
@@ -111,7 +220,9 @@ static struct token_call draw_call(struct world *world)
         call.target = tokens->token_count++;
         tokens->tokens[call.target] = (struct sim_token){
             .ttl_ms =
-                (call.variant & 96) == 0 ? 1 + (call.variant >> 8) % TTL_MAX_MS : 0};
+                (call.variant & 32) == 0 ? 1 + (call.variant >> 8) % TTL_MAX_MS : 0};
+    } else if (op_changes_users(call.operation) && fate_of(call.target) != FATE_REMOVED) {
+        declare_again(tokens, &call);
     } else if (call.operation == OP_TOKEN_RM) {
         tokens->tokens[call.target].is_threatened = true;
     } else if (call.operation == OP_TOKEN_SET) {
@@ -136,6 +247,7 @@ void tokens_act(struct world *world)
     struct sim_tokens *tokens = &world->tokens;
     struct node *node =
         &world->nodes[random_below(&world->token_random, world->swarm.node_count)];
+    maybe_set_clock(world, node);
     if (push_call(world, node)) {
         tokens->calls[tokens->call_count++] = draw_call(world);
     }
@@ -177,15 +289,29 @@ static struct token_digests digests_of(uint32_t token)
                                   .key = {'k', (uint8_t)token}};
 }
 
-static struct cs_view pack_user(struct world *world, uint32_t token)
+static uint64_t quota_of(uint32_t token)
 {
-    const struct user user = {
+    return is_child(token) ? 0 : QUOTA_BYTES;
+}
+
+/* A declaration names no quota, and may name the TTL. */
+static struct cs_view pack_user(struct world *world, const struct token_call *call)
+{
+    const uint32_t token = call->target;
+    const bool usurps = is_usurper(&world->tokens, call);
+    const bool names_ttl = !call->is_repeated || (call->variant & 4) != 0;
+    struct user user = {
         .digests = digests_of(token),
         .is_admin = is_admin(token),
+        .is_monitor = call->is_repeated && fate_of(token) == FATE_REPLACED &&
+                      (call->variant & 8) != 0,
         .may_delegate = is_child(token + 1),
-        .ttl_ms = world->tokens.tokens[token].ttl_ms,
+        .ttl_ms = names_ttl ? world->tokens.tokens[token].ttl_ms : 0,
+        .quota_bytes = call->is_repeated ? 0 : quota_of(token),
+        .replaces = call->is_repeated && !usurps,
         .grant_count = 2,
         .grants = {{view_of_text("k"), false}, {view_of_text("u/"), true}}};
+    user.digests.hash[2] = user.digests.key[2] = usurps;
     world->scratch.bytes = 0;
     user_pack(&world->scratch, &user);
     return view_of_buffer(&world->scratch);
@@ -222,9 +348,12 @@ void tokens_deliver(struct world *world, struct node *node, uint64_t client)
     }
     if (call->operation == OP_TOKEN_ADD) {
         struct sim_token *token = &world->tokens.tokens[call->target];
-        command->op.value = pack_user(world, call->target);
-        token->earliest_us =
-            token->ttl_ms != 0 ? world->now_us + (token->ttl_ms - 1) * MS : 0;
+        command->op.value = pack_user(world, call);
+        if (!call->is_repeated && token->ttl_ms != 0) {
+            token->earliest_us = larger(minus(world->now_us + (token->ttl_ms - 1) * MS,
+                                              find_slack_us(world, node)),
+                                        1);
+        }
     } else if (call->operation == OP_TOKEN_SET) {
         world->scratch.bytes = 0;
         user_pack_change(&world->scratch, &(struct user){.given = USER_RIGHTS});
@@ -261,6 +390,12 @@ static void fail(struct world *world,
                 op_row_of(call->operation)->word, call->caller, what);
 }
 
+static const struct user *find_stored(const struct node *node, uint32_t token)
+{
+    char name[NAME_BYTES];
+    return kv_user_by_name(replica_state(node->replica), name_of(token, name));
+}
+
 /* True if that had happened when the call was sent. */
 static bool is_before(uint32_t at, uint32_t index)
 {
@@ -274,13 +409,11 @@ static bool is_past(uint64_t at_us, uint64_t now_us)
 
 /* Why the caller's token, or that of its parent, must not have let the call pass; or NULL. */
 static const char *
-find_loss(const struct world *world, const struct node *node, uint32_t index, uint32_t of)
+find_loss(struct world *world, const struct node *node, uint32_t index, uint32_t of)
 {
     const struct token_call *call = &world->tokens.calls[index];
     const struct sim_token *token = &world->tokens.tokens[of];
-    char name[NAME_BYTES];
-    const struct user *user =
-        kv_user_by_name(replica_state(node->replica), name_of(of, name));
+    const struct user *user = find_stored(node, of);
     // A node that lags may show its status, and a state from before the revocation.
     bool may_lag = call->operation == OP_WATCH || call->operation == OP_STATUS ||
                    is_local_read(call);
@@ -300,6 +433,7 @@ find_loss(const struct world *world, const struct node *node, uint32_t index, ui
     if (needs_rights && user->grant_count == 0) {
         return "it is served from a state in which it has no rights";
     }
+    used_us = minus(used_us, find_slack_us(world, node));
     return is_past(token->latest_us, used_us) ? "it is served after its expiry" : NULL;
 }
 
@@ -322,8 +456,10 @@ static void judge_served(struct world *world, const struct node *node, uint32_t 
     world->stats->token_calls_of_children += is_child(call->caller);
 }
 
-static void
-judge_unauthorized(struct world *world, const struct node *node, uint32_t index)
+static void judge_unauthorized(struct world *world,
+                               const struct node *node,
+                               uint32_t index,
+                               bool has_begun)
 {
     const struct token_call *call = &world->tokens.calls[index];
     if (call->caller == ROOT) {
@@ -335,11 +471,15 @@ judge_unauthorized(struct world *world, const struct node *node, uint32_t index)
     if (!is_before(token->added_at, index)) {
         return;
     }
+    const uint64_t latest_us = world->now_us + find_slack_us(world, node);
+    // A node that cannot tell which of the clocks are wrong ends the waits of tokens that expire.
+    const bool may_doubt = has_begun && world->tokens.wrong_mask != 0 &&
+                           (is_child(call->caller) || token->ttl_ms != 0);
     if (token->is_threatened || head->is_threatened) {
         world->stats->token_calls_revoked++;
         world->stats->token_calls_overtaken += !is_before(token->removed_at, index);
-    } else if (is_past(token->earliest_us, world->now_us) ||
-               is_past(head->earliest_us, world->now_us)) {
+    } else if (is_past(token->earliest_us, latest_us) ||
+               is_past(head->earliest_us, latest_us) || may_doubt) {
         world->stats->token_calls_expired++;
     } else {
         fail(world, node, "I24", index, "a valid token gets 401");
@@ -360,6 +500,47 @@ static void judge_forbidden(struct world *world, const struct node *node, uint32
     }
 }
 
+/* The node has just applied the token's first token_add. */
+static void judge_stamp(struct world *world, const struct node *node, uint32_t index)
+{
+    const struct token_call *call = &world->tokens.calls[index];
+    struct sim_token *token = &world->tokens.tokens[call->target];
+    const struct user *user = find_stored(node, call->target);
+    const uint64_t slack_us = find_slack_us(world, node) + MS;
+    const uint64_t stamp_us = user->created_ms * MS;
+    const bool is_right = stamp_us + slack_us >= WALL_US + call->arrived_us &&
+                          stamp_us <= WALL_US + world->now_us + slack_us;
+    if (!is_right && (stamp_us != 0 || user->expires_ms != 0)) {
+        fail(world, node, "U21", index, "it is stamped with a wrong clock");
+    }
+    token->has_terms = kv_level(replica_state(node->replica)) >= LEVEL_LASTING_TERMS;
+    token->expires_ms = user->expires_ms;
+    token->latest_us = token->ttl_ms != 0 ? minus(user->expires_ms * MS, WALL_US) + 1 : 0;
+}
+
+/* The node has just applied a later one. */
+static void judge_declaration(struct world *world,
+                              const struct node *node,
+                              uint32_t index,
+                              enum cs_status status)
+{
+    struct sim_tokens *tokens = &world->tokens;
+    const struct token_call *call = &tokens->calls[index];
+    const struct user *user = find_stored(node, call->target);
+    if (is_usurper(tokens, call)) {
+        fail(world, node, "U21", index,
+             "it takes the name of a child that has not expired");
+    } else if (user->expires_ms != tokens->tokens[call->target].expires_ms ||
+               user->quota_bytes != quota_of(call->target)) {
+        fail(world, node, "U23", index, "it changes the expiry or the quota");
+    } else if (status != CS_OK && fate_of(call->target) == FATE_DECLARED) {
+        fail(world, node, "U23", index, "an equal declaration changes the token");
+    } else if (status != CS_OK && !is_admin(call->target) &&
+               find_stored(node, call->target + 1) != nullptr) {
+        fail(world, node, "U22", index, "a child outlives the replacement of its parent");
+    }
+}
+
 static void note_change(struct world *world,
                         const struct node *node,
                         uint32_t index,
@@ -368,12 +549,16 @@ static void note_change(struct world *world,
     struct sim_tokens *tokens = &world->tokens;
     const struct token_call *call = &tokens->calls[index];
     struct sim_token *token = &tokens->tokens[call->target];
-    if (call->operation == OP_TOKEN_ADD) {
+    if (call->is_repeated) {
+        if (status == CS_OK || status == CS_CREATED || status == CS_UPDATED) {
+            judge_declaration(world, node, index, status);
+        }
+    } else if (call->operation == OP_TOKEN_ADD) {
         token->added_at = status == CS_CREATED ? tokens->call_count : 0;
         token->is_refused = status_applied(status) == CS_APPLIED_NO;
-        token->latest_us = token->ttl_ms != 0 && status == CS_CREATED
-                               ? world->now_us + token->ttl_ms * MS
-                               : 0;
+        if (status == CS_CREATED) {
+            judge_stamp(world, node, index);
+        }
     } else if (status == CS_UPDATED) {
         token->narrowed_at = tokens->call_count;
         chase_removal(world, node, call->target);
@@ -390,6 +575,7 @@ static bool is_served(const struct token_call *call, enum cs_status status)
 {
     return status == CS_OK || status == CS_CREATED || status == CS_DELETED ||
            status == CS_UPDATED || status == CS_NOT_FOUND ||
+           (call->is_repeated && status == CS_PRECONDITION) ||
            (call->operation == OP_LEADER && status == CS_MALFORMED);
 }
 
@@ -411,7 +597,8 @@ void tokens_take_response(struct world *world,
     if (is_served(call, status) || lacks_parent) {
         judge_served(world, node, index);
     } else if (status == CS_UNAUTHORIZED) {
-        judge_unauthorized(world, node, index);
+        judge_unauthorized(world, node, index,
+                           view_is_text(response->detail, CALLER_REVOKED));
     } else if (status == CS_FORBIDDEN) {
         judge_forbidden(world, node, index);
     } else if (!status_is_retryable(status)) {
