@@ -25,6 +25,7 @@ import access  # noqa: E402
 import cluster as clusters  # noqa: E402
 from clients import Workload  # noqa: E402
 from cluster import Cluster, Failure  # noqa: E402
+from holders import Holders  # noqa: E402
 from locks import Locks  # noqa: E402
 from members import Members  # noqa: E402
 from nemesis import Nemesis  # noqa: E402
@@ -55,6 +56,7 @@ class Round:
         self.nemesis = None
         self.workload = None
         self.locks = None
+        self.holders = None
         self.began = time.monotonic()
         self.passed = []
         self.failed = []
@@ -96,12 +98,15 @@ class Round:
         self.workload.start()
         self.locks = Locks(self.workload)
         self.locks.start()
+        self.holders = Holders(self.cluster, self.workload)
+        self.holders.start()
         self.nemesis.rest(2)
         usage = Usage(nodes)
         self.check("each node serves a write within 5 s of each healing, and only those die "
                    "that were killed or given a failing disk", self._strike(usage))
         self.workload.stop()
         self.locks.stop()
+        self.holders.stop()
         self.say(f"at most {usage.most_files} open files, {usage.most_growth} MiB more memory "
                  "than at a start")
         self.check("open files and memory stay bounded", usage.problem)
@@ -132,9 +137,11 @@ class Round:
         while time.monotonic() < deadline:
             self.cluster.judge_alive()
             if all(node.ask("GET", "/-/ready")[0] == 200 for node in self.cluster.nodes):
-                if access.IS_SECURE:
+                if access.IS_SECURE and not access.headers:
                     access.add_token(self.cluster.program, self.cluster.config)
-                return
+                told = [node.status() for node in self.cluster.nodes]
+                if all(one and one["cluster_level"] == one["level"] for one in told):
+                    return
             time.sleep(0.1)
         raise Failure(f"the cluster is not ready after {FORM_SECONDS} s")
 
@@ -153,6 +160,14 @@ class Round:
         least = LOCKS_LEAST * self.seconds / 60
         self.check("locks were taken, and fences held back who had lost one",
                    "" if min(self.locks.counts.values()) >= least else str(self.locks.counts))
+        self.say("holders: " + ", ".join(f"{count} {what}" for what, count
+                                           in self.holders.counts.items()))
+        self.check("no more holders work at once than a lock has seats",
+                   self.holders.find_overlap())
+        self.check("commands held locks and were cut off, and the meddler was refused",
+                   "" if min(self.holders.counts[what] for what in
+                             ("commands", "cut off", "meddlings refused")) >= least
+                   else str(self.holders.counts))
         self.check("all nodes hold the same", self._compare_states())
         if self.nemesis.spoiled_node is not None:
             self.check("what was spoiled on a disk was repaired", self._still_lost())

@@ -20,6 +20,7 @@ from control import Control
 HTTP_PORT = 3000
 PEER_PORT = 13000
 CLIENT_HOST = 250
+HOLDER_HOST = 108  # no machine has a host number that ends in this digit
 MOVE_STEP = 10  # between the host numbers of a machine that moves
 LOOP_MIB = 900
 CLONE_NEWNET = 0x40000000
@@ -103,6 +104,13 @@ class Network:
         run("ip", "-n", space, "addr", "add", f"{self.address(index)}/24", "dev", "eth0")
         run("ip", "-n", space, "link", "set", "eth0", "up")
         run("ip", "-n", space, "link", "set", "lo", "up")
+
+    def add_holder(self, index):
+        """`cc<pid>-h<index>`, for a command that holds a lock. Its address is in no machine's way."""
+        self._join(f"h{index}", HOLDER_HOST + index * MOVE_STEP)
+
+    def plug_holder(self, index, state):
+        run("ip", "-n", f"{self.tag}-hub", "link", "set", f"ph{index}", state)
 
     def _nft(self, index, *commands):
         run("ip", "netns", "exec", f"{self.tag}-{index}", "nft", "; ".join(commands))
