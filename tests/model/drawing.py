@@ -3,7 +3,7 @@ number of its own and from what is there, so a run can be repeated without some 
 """
 import random
 
-from model import read_list
+from model import MARKER, read_list
 
 KEYS = [b"a", b"b", b"h", b"n", b"d/1", b"d/2", b"d/e/3", b"d/e/4", b"e/", b"-/x", b"/z", b"..", b"x/../y",
         b"\x00\xff?%", b'a\x00"\\\n', "käse".encode()]
@@ -133,6 +133,9 @@ class Drawing:
     def operation(self, op):
         """(key, value or amount if op has one, options)"""
         options = {}
+        if op == "put" and self.chance(0.04):  # it makes a lock of that key
+            lock = self.dice.choice([b"a", b"d/1", b"d/2"])
+            return [lock + MARKER, b""], {"owner": lock}
         if op in ("put", "add", "touch", "incr") and self.chance(0.3):
             options["ttl_ms"] = self.life()
         if op in ("put", "add") and self.chance(0.25):
@@ -185,7 +188,7 @@ class Drawing:
             if self.chance(0.25):
                 self.make_past(request)
         elif self.chance(0.15):
-            there = self.key()
+            there = request["key"] if request.get("key") in self.state.items and self.chance(0.6) else self.key()
             request["fence"] = (there, self.revision(there, "created"))
         is_single = len(request.get("if_revision", [0])) == 1
         if op not in ("get", "head") and self.chance(0.2) and is_single:

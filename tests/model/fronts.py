@@ -13,7 +13,7 @@ import msgpack
 import zmq
 
 STATUS = {"ok": 200, "created": 201, "updated": 200, "deleted": 200, "not_modified": 304, "not_found": 404,
-          "precondition_failed": 412, "no_owner": 409, "no_number": 409, "written_twice": 400,
+          "precondition_failed": 412, "no_owner": 409, "locked": 409, "no_number": 409, "written_twice": 400,
           "other_request": 422, "timed_out": 503, "no_key": 409, "future_revision": 400}
 NOT_SERVED = ("no_quorum", "no_leader", "starting", "old_release", "overloaded")  # nothing was applied
 PATIENCE_S = 30

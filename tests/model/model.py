@@ -18,6 +18,7 @@ Answer = collections.namedtuple("Answer", "code revision modified created versio
 #   operations, branch, judged, replay, gone
 
 NUMBER = re.compile(rb"-?[0-9]+")
+MARKER = b"/.consens-lock"
 NUMBER_MAX = 2**63 - 1
 LIST_KEYS = 10000
 FOUND_BYTES = 1024  # longer values are not told by a failed condition
@@ -68,6 +69,18 @@ def describe(items, key, moment):
     return {name: value for name, value in more.items() if value}
 
 
+def is_marker(items, key):
+    return key in items and items[key].owner + MARKER == key
+
+
+def is_lock(items, key):
+    return is_marker(items, key + MARKER)
+
+
+def locks_of(items, owner):
+    return [key for key, item in items.items() if item.owner == owner and is_lock(items, key)]
+
+
 class State:
     def __init__(self):
         self.revision = 0
@@ -92,15 +105,16 @@ class State:
         self.revision += 1
 
     def remove_orphans(self):
-        for key in [key for key, item in self.items.items()
-                    if item.owner and item.owner not in self.items]:
-            del self.items[key]
+        while orphans := [key for key, item in self.items.items()
+                          if item.owner and item.owner not in self.items]:
+            del self.items[orphans[0]]
 
 
 class Change:
     """The operations of one request, which run in order. Its `state` counts only if none is refused."""
 
-    def __init__(self, state, moment):
+    def __init__(self, state, moment, tokens):
+        self.tokens = tokens  # the keys whose fencing tokens the request has
         self.before = state
         self.state = state.copy()
         self.revision = state.revision + 1
@@ -117,6 +131,8 @@ class Change:
         results, refusals = [], self.refusals
         for at, (op, *arguments, options) in enumerate(operations):
             self.owned.append(None)
+            if op in ("put", "delete", "touch", "incr") and self.is_locked(op, arguments[0], options):
+                refusals.append((at, "locked"))
             try:
                 results.append(getattr(self, op)(*arguments, **options))
             except Refused as refusal:
@@ -148,10 +164,23 @@ class Change:
                     (in_range(key, start, options.get("end")) if other == "clear" else key == start):
                 raise Refused("written_twice")
 
+    def is_locked(self, op, key, options):
+        items = self.before.items
+        if is_marker(items, key):
+            return items[key].owner not in self.tokens
+        if key not in items or key in self.tokens:
+            return False
+        ttl = options.get("ttl_ms") if op != "incr" and "keep" not in options else None
+        may_end = op == "delete" or (ttl and (not items[key].ttl or ttl < items[key].ttl))
+        return is_lock(items, key) or (may_end and not self.tokens.issuperset(locks_of(items, key)))
+
     def is_fit(self, key):
         """An owner is there at the end, without an owner; a key that owned others gets none."""
-        owner = self.state.items.get(self.state.items[key].owner)
-        return owner and not owner.owner and \
+        name = self.state.items[key].owner
+        owner = self.state.items.get(name)
+        is_cleared = any(op == "clear" and in_range(name, start, options.get("end"))
+                         for op, start, *_, options in self.operations)
+        return owner and not is_cleared and (not owner.owner or is_marker(self.state.items, key)) and \
             not any(item.owner == key for item in self.before.items.values())
 
     def name_added(self, folder):
@@ -201,7 +230,9 @@ class Change:
         return self.result("deleted", key, old.value if prev else None, [key] if prev_item else [])
 
     def clear(self, key, end=None, prev_item=False):
-        keys = sorted(name for name in self.state.items if in_range(name, key, end))
+        items = self.state.items
+        keys = sorted(name for name in items if in_range(name, key, end) and
+                      not (is_marker(items, name) or is_lock(items, name) or locks_of(items, name)))
         for name in keys:
             self.delete(name)
         count = len(keys) + sum(item.owner in keys and not self.is_released(name)
@@ -302,6 +333,17 @@ OPTIONS = ("ttl_ms", "owner", "keep", "prev", "prev_item", "keep_value", "must_e
 SENDING = ("front", "node", "timeout_ms", "wait_ms", "json", "plain")  # no part of what is asked
 
 
+def tokens_of(state, request):
+    """The fence counts, and so does an equal condition in any case of a txn."""
+    named = [request["fence"]] if "fence" in request else []
+    case = request.get("txn")
+    while isinstance(case, dict):
+        named += [(one[1], one[3]) for one in case.get("if", [])
+                  if len(one) == 4 and one[0] == "created" and one[2] == "="]
+        case = case.get("else")
+    return {key for key, token in named if token == look_up(state, "created", key)}
+
+
 def run_txn(state, request, moment):
     """The fence is a condition of each case."""
     judged, case, elses = [], request["txn"], []
@@ -318,7 +360,7 @@ def run_txn(state, request, moment):
         elses.append("else")
     if case is None:
         return state, Answer("precondition_failed", state.revision, 0, 0, 0, None, {"judged": judged})
-    after, results = Change(state, moment).run(case.get("then", []))
+    after, results = Change(state, moment, tokens_of(state, request)).run(case.get("then", []))
     return after, Answer("ok", after.revision, 0, 0, 0, None,
                          {"results": results, "operations": case.get("then", []), "branch": ".".join(elses) or "then"})
 
@@ -335,7 +377,8 @@ def run_write(state, request, moment):
             return state, Answer("precondition_failed", state.revision, 0, 0, 0, None, None)
         options = {name: request[name] for name in OPTIONS if name in request}
         operand = [request[name] for name in ("value", "amount") if name in request]
-        after, (result,) = Change(state, moment).run([[request["op"], request["key"], *operand, options]])
+        change = Change(state, moment, tokens_of(state, request))
+        after, (result,) = change.run([[request["op"], request["key"], *operand, options]])
         return after, result._replace(revision=after.revision)
     except Refused as refusal:
         return state, Answer(str(refusal), state.revision, 0, 0, 0, None, None)

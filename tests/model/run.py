@@ -62,6 +62,8 @@ class Player:
 
     def clear(self):
         front = self.fronts[0]["zmq"]
+        for key, _, _, created, *_ in front.ask({"op": "list", "key": b""})[1][5] or []:  # a clear skips locks
+            front.ask({"op": "delete", "key": key, "fence": (key, created)})
         front.ask({"op": "clear", "key": b"", "all": True})
         _, answer = front.ask({"op": "list", "key": b""})
         if answer[0] != "ok" or answer[5]:
