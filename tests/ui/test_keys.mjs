@@ -161,15 +161,23 @@ test('keys: the waiters of consens lock show, whichever nodes they wait on', asy
         await screenshot(page, `keys-waiters-${name}`);
         await button(dialog(page), 'Cancel').click();
     };
-    await warns('Delete', "Deleting it stops the holder's program, and the next waiter gets the lock.");
-    await warns('Edit', 'A new value releases nothing');
-    await warns('Delete prefix', 'This releases 3 held locks:');
+    await warns('Delete', 'Only its holder or its TTL ends it, unless an administrator breaks it.');
+    await warns('Edit', 'Only its holder can change it.');
+    await warns('Delete prefix', 'This skips 3 held locks:');
     await row(page, /^pool TTL/).click();
     await page.getByText('Semaphore with 1 of 1 seats held. 1 waiter.').waitFor();
     await page.locator('.lock').getByRole('link').click();
     await page.getByText(/^Seat held by .*, process \d+\. 1 waiter\.$/).waitFor();
 
-    await first.must('DELETE', '/w/?recurse');
+    await first.must('DELETE', '/w/pool?break-lock');
+    await page.goto(`${first.url}/-/ui/#/keys?prefix=w/&key=w/one`);
+    await page.getByText('Lock held by db1:80.').waitFor();
+    rig.allow(/status of 409/);
+    await button(page, 'Delete').click();
+    await button(dialog(page), 'Delete').click();
+    await dialog(page).getByText('A holder that is cut off goes on working beside the next one.').waitFor();
+    assert.notEqual(await stored(first, 'w/one'), null);
+    await button(dialog(page), 'Break the lock').click();
     assert.deepEqual(await Promise.all([...holders, ...waiters]), [3, 3, 0, 0]);
     await Promise.all(polls);
     await page.goto(`${first.url}/-/ui/#/keys?key=w/one.last`);

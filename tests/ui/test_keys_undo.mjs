@@ -33,9 +33,10 @@ test('undo: a deletion by curl returns with TTLs and owners, but spares locks an
         ['put', 'undo-far', 'far', { owner: 'undo/owner' }], ['put', 'undo/early', '1'], ['put', 'undo/late', '1'],
         ...lock('undo/lock'), ...lock('undo/released'), ['put', 'undo/brief', '', { ttl_ms: 1 }],
     ]);
-    await node.must('DELETE', '/undo/released');
+    await node.must('DELETE', '/undo/released?break-lock');
     await until(async () => await stored(node, 'undo/brief') === null);
-    const revision = revisionOf(await node.must('DELETE', '/undo/?recurse'));
+    const revision = revisionOf(await node.must('POST', '/-/txn', {
+        body: JSON.stringify({ then: [['delete', 'undo/lock', { break_lock: true }], ['clear', 'undo/']] }) }));
     await node.must('PUT', '/undo/early', { body: '2' });
     const page = await rig.open(node, '#/keys?prefix=undo/', { viewport: { width: 1366, height: 650 } });
     rig.allow(/status of 404/);

@@ -7,7 +7,7 @@ import { fill, h, notice } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { askToForce, ownedList } from './keys_delete.js';
 import { openExport } from './keys_export.js';
-import { HeldLocks, locksWarning } from './keys_locks.js';
+import { HeldLocks, locksNotices } from './keys_locks.js';
 import { folderOf, idOf, keyName, rootsOf } from './keys_names.js';
 import { clearRequest, keysRequest, ownedCountsRequest, readOwned, resultsOf } from './keys_requests.js';
 import { undoable } from './keys_undo.js';
@@ -17,8 +17,12 @@ import { undoable } from './keys_undo.js';
 /** @typedef {import('./keys_requests.js').Owned} Owned */
 /** @typedef {import('./keys_requests.js').Result} Result */
 /**
- * @typedef {{revision: number, inside: Owned, outside: Owned, locks: Uint8Array[]}} Survey `outside`: other keys that
- *   those inside own
+ * @typedef {object} Survey
+ * @property {number} revision
+ * @property {Owned} inside
+ * @property {Owned} outside other keys that those inside own
+ * @property {{released: Uint8Array[], guarded: Uint8Array[]}} locks
+ * @property {number} total of the keys that would be deleted
  */
 
 // The node's limits on one transaction.
@@ -61,11 +65,12 @@ async function* pagesOf(prefix, first, locks, signal) {
  * No request lists the keys that a prefix owns, so this asks for those of each key that could be an owner.
  * @param {Uint8Array} prefix
  * @param {ReturnType<typeof pagesOf>} pages
+ * @param {HeldLocks} locks of those pages
  * @param {Uint8Array[]} roots
  * @param {AbortSignal} signal
  * @returns {Promise<Owned>}
  */
-async function findOutside(prefix, pages, roots, signal) {
+async function findOutside(prefix, pages, locks, roots, signal) {
   /** @type {Map<string, number>} the number of keys with the prefix, by their owner */
   const insideCounts = new Map();
   /** @type {{key: Uint8Array, count: number}[]} */
@@ -91,7 +96,7 @@ async function findOutside(prefix, pages, roots, signal) {
   let searches = 0;
   for (const { key, count } of owners) {
     const outsideCount = count - (insideCounts.get(idOf(key)) ?? 0);
-    if (outsideCount <= 0) continue;
+    if (outsideCount <= 0 || locks.guarded.has(idOf(key))) continue;
     outside.count += outsideCount;
     if (outside.keys.length === KEYS_SHOWN || searches++ >= KEYS_SHOWN) continue;
     const { keys } = await readOwned(key, roots, signal, OWNED_KEYS_SEARCHED);
@@ -113,10 +118,16 @@ async function survey(prefix, roots, onCount, signal) {
   const keys = (first.items ?? []).slice(0, KEYS_SHOWN).map(({ key }) => fromJson(key ?? ''));
   const inside = { keys, count: first.count ?? 0 };
   onCount(inside);
-  if (inside.count > DELETED_KEYS_MAX) return { revision, inside, outside: { keys: [], count: 0 }, locks: [] };
+  if (inside.count > DELETED_KEYS_MAX) {
+    const locks = { released: [], guarded: [] };
+    return { revision, inside, outside: { keys: [], count: 0 }, locks, total: inside.count };
+  }
   const locks = new HeldLocks();
-  const outside = await findOutside(prefix, pagesOf(prefix, first, locks, signal), roots, signal);
-  return { revision, inside, outside, locks: await locks.names(signal) };
+  const outside = await findOutside(prefix, pagesOf(prefix, first, locks, signal), locks, roots, signal);
+  const guarded = [...locks.guarded.values()];
+  const skipped = locks.markerCount + guarded.filter((key) => startsWith(key, prefix)).length;
+  const total = inside.count + outside.count - skipped;
+  return { revision, inside, outside, locks: { released: await locks.names(signal), guarded }, total };
 }
 
 /** @param {Owned} owned */
@@ -171,8 +182,7 @@ export function openClear(prefix, context) {
 
   /** @param {Survey} next */
   function draw(next) {
-    const { inside, outside } = next;
-    const total = inside.count + outside.count;
+    const { inside, outside, total } = next;
     const isPossible = total > 0 && total <= DELETED_KEYS_MAX;
     shown = isPossible ? next : null;
     drawCount(inside);
@@ -184,7 +194,7 @@ export function openClear(prefix, context) {
       isPossible && folderOf(prefix).length < prefix.length
         && notice('warning', 'The prefix does not end in a slash, so it also matches longer names.',
           h('label', { class: 'choice' }, partial, 'Allow a partial prefix')),
-      locksWarning(next.locks),
+      ...locksNotices(next.locks),
       outside.count > 0 && notice('warning', h('strong', {}, headline), ownedList(outside, keyName),
         h('p', { class: 'hint' }, 'An export of the prefix does not include these.')),
       isPossible && isPartial
@@ -214,7 +224,7 @@ export function openClear(prefix, context) {
    * @returns {Question | null}
    */
   function askAgain(headline, text, consent) {
-    const total = shown && plural(shown.inside.count + shown.outside.count, 'key');
+    const total = shown && plural(shown.total, 'key');
     return total ? { headline, text, answer: `Delete ${total} anyway`, consent } : null;
   }
 

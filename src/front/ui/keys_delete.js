@@ -4,6 +4,7 @@ import { ActionDialog, isConflict } from './action.js';
 import { explain, send } from './api.js';
 import { fill, h, notice, toast } from './dom.js';
 import { formatCount, plural } from './format.js';
+import { isMarker } from './keys_lock_roles.js';
 import { lockWarning } from './keys_locks.js';
 import { keyName, rootsOf } from './keys_names.js';
 import { deleteRequest, readKey, readOwned } from './keys_requests.js';
@@ -55,15 +56,28 @@ export function openDelete(item, context) {
     isDangerous: true,
     content: [h('p', {}, keyName(item.key)), lock, values, consequence],
     request: ({ idempotencyKey, consents }) =>
-      deleteRequest(consents.has('changed') ? current : item, idempotencyKey, consents.has('force')),
+      deleteRequest(consents.has('changed') ? current : item, idempotencyKey,
+        { isForced: consents.has('force'), breaksLock: consents.has('break') }),
     check,
     run: async (request, { consents }) => {
       const revision = Number((await send(request)).headers.get('Consens-Revision'));
+      if (consents.has('break')) return 'Lock broken';
       return consents.has('force') ? 'Key deleted' : undoable('Key deleted', revision, context);
     },
-    onRefused: async (refusal) =>
-      (isConflict(refusal) ? onConflict(await readKey(item.key, null, signal)) : askToForce(refusal)),
+    onRefused: async (refusal) => {
+      if (refusal.code === 'locked') return askToBreak();
+      return isConflict(refusal) ? onConflict(await readKey(item.key, null, signal)) : askToForce(refusal);
+    },
   });
+
+  /** @returns {Question | null} */
+  function askToBreak() {
+    if (!rights.admin || isMarker(item.key)) return null;
+    return {
+      headline: 'Break the lock?', answer: 'Break the lock', consent: 'break',
+      text: 'A holder that is cut off goes on working beside the next one. Waiting for the TTL is always safe.',
+    };
+  }
 
   /** @returns {Promise<string | null>} identifies the keys that it has drawn */
   async function drawOwned() {

@@ -94,8 +94,8 @@ async function readByAge(prefix, { readable, signal }) {
 }
 
 /** @param {Uint8Array} key */
-function isMarker(key) {
-  return MARKER_NAME.test(display(key));
+export function isMarker(key) {
+  return MARKER_NAME.test(display(key)) || SEAT_MARKER_NAME.test(display(key));
 }
 
 /**
@@ -103,8 +103,7 @@ function isMarker(key) {
  * @param {Listed} item
  */
 export function isClaim({ key = '', owner }) {
-  const name = display(fromJson(key));
-  return owner !== undefined && (MARKER_NAME.test(name) || SEAT_MARKER_NAME.test(name));
+  return owner !== undefined && isMarker(fromJson(key));
 }
 
 /** Recognizes the deleted keys of etcd's locks. A watch shows no leases, so it reads one key of each folder. */
@@ -215,7 +214,7 @@ async function readNamed({ key, created }, value, reading) {
   }
   const lock = { headline: ['Lock', ...heldBy(value)], keys: clients, waiters };
   if (first || COMMAND_HOLDER.test(value)) {
-    return { role: 'command', hint: `It was taken with consens lock. ${token}`, ...lock };
+    return { role: 'command', hint: `It was taken with consens lock or /-/json/lock. ${token}`, ...lock };
   }
   if (!direct?.count && !(value && LOCK_NAME.test(display(key)))) return null;
   const clues = `Its ${direct?.count ? 'waiters' : 'name'} and its expiry`;
@@ -235,7 +234,7 @@ export async function readLock(item, readable, signal) {
   const value = item.value.length <= HOLDER_BYTES_MAX ? (toText(item.value) ?? '') : '';
   if (hasEtcdLease(item) ? LEASE_NAME.test(name) : owner && MARKER_NAME.test(name)) return readQueued(key, reading);
   if (owner && SEAT_MARKER_NAME.test(name) && SEAT_NAME.test(display(owner))) {
-    return { role: 'seat', headline: ['Marks the seat ', keyLink(owner), '.'] };
+    return { role: 'marker', headline: ['Marks the seat ', keyLink(owner), '.'] };
   }
   if (item.ttlMs !== null && name.endsWith(LAST_RUN_SUFFIX) && LAST_RUN.test(value)) {
     const time = new Date(Number(value) * 1000).toISOString();
@@ -255,13 +254,18 @@ export class HeldLocks {
   #locks = new Map();
   /** @type {Map<string, Uint8Array>} one key of each folder that may be an etcd lock: a list shows no leases */
   #queued = new Map();
+  /** @type {Map<string, Uint8Array>} the locks that own a marker: a deletion of the prefix skips both */
+  guarded = new Map();
+  markerCount = 0;
 
   /** @param {Listed[]} items as the node has listed them */
   add(items) {
     for (const { key = '', owner, ttl_ms: ttlMs } of items) {
       const name = typeof key === 'string' ? key : display(fromJson(key));
       if (owner !== undefined) {
-        if (MARKER_NAME.test(name) || SEAT_MARKER_NAME.test(name)) this.#note(fromJson(owner));
+        if (!isMarker(fromJson(key))) continue;
+        this.guarded.set(idOf(fromJson(owner)), fromJson(owner));
+        this.markerCount++;
       } else if (ttlMs !== undefined) {
         const isNamed = SEAT_NAME.test(name) || (LOCK_NAME.test(name) && !name.endsWith(LAST_RUN_SUFFIX));
         if (isNamed) this.#note(fromJson(key));
@@ -277,7 +281,7 @@ export class HeldLocks {
   }
 
   /**
-   * Call it after the last page.
+   * The locks that a deletion of the prefix would release. Call it after the last page.
    * @param {AbortSignal} signal
    */
   async names(signal) {
@@ -285,6 +289,6 @@ export class HeldLocks {
       const item = await readKey(key, null, signal);
       if (item && hasEtcdLease(item)) this.#note(folderOf(key).subarray(0, -1));
     }
-    return [...this.#locks.values()];
+    return [...this.#locks].flatMap(([id, key]) => (this.guarded.has(id) ? [] : [key]));
   }
 }

@@ -13,18 +13,20 @@ export { HeldLocks, hasEtcdLease } from './keys_lock_roles.js';
 /** @typedef {import('./keys_requests.js').Item} Item */
 
 const KEYS_SHOWN = 20;
+const GUARDED = 'Only its holder or its TTL ends it, unless an administrator breaks it.';
+const UNWRITABLE = 'Only its holder can change it.';
 
 /**
  * The effect of deleting a key.
  * @type {Record<Role, string>}
  */
 const DELETIONS = {
-  command: "Deleting it stops the holder's program, and the next waiter gets the lock.",
-  semaphore: 'Deleting it stops the programs of all holders, and the next waiters get their seats.',
-  seat: "Deleting it stops the holder's program, and the next waiter gets the seat.",
+  command: GUARDED,
+  semaphore: GUARDED,
+  seat: GUARDED,
   holder: 'Deleting it gives the lock to the next waiter at once. The holder may go on working until it notices.',
   waiter: 'Deleting it takes the waiter out of the queue.',
-  marker: "Deleting it lets a waiting client of etcd's API take the lock, which stops the holder's program.",
+  marker: 'It cannot be deleted while its lock is held.',
   record: 'Deleting it lets the job run again in this period.',
   awaited: 'Deleting it may let them succeed.',
 };
@@ -34,7 +36,10 @@ const DELETIONS = {
  * @type {Partial<Record<Role, string>>}
  */
 const OVERWRITES = {
-  semaphore: 'With another value, no new holder can start until all present ones have ended.',
+  command: UNWRITABLE,
+  semaphore: UNWRITABLE,
+  seat: UNWRITABLE,
+  marker: UNWRITABLE,
   record: 'This time decides whether the job runs again in this period.',
   awaited: 'A new value may let them succeed.',
 };
@@ -92,11 +97,15 @@ export async function lockWarning(item, action, { rights, signal }) {
 }
 
 /**
- * The warning for a dialog that deletes a prefix.
- * @param {Uint8Array[]} names of its locks, from HeldLocks
+ * The notices for a dialog that deletes a prefix.
+ * @param {{released: Uint8Array[], guarded: Uint8Array[]}} locks their names, from HeldLocks
  */
-export function locksWarning(names) {
-  return names.length > 0 && notice('warning',
-    h('strong', {}, `This releases ${plural(names.length, 'held lock')}:`), keyList(names, keyName),
-    h('p', {}, 'The next waiters get them. A program under consens lock is stopped; any other may go on working.'));
+export function locksNotices({ released, guarded }) {
+  return [
+    guarded.length > 0 && notice('info',
+      h('strong', {}, `This skips ${plural(guarded.length, 'held lock')}:`), keyList(guarded, keyName)),
+    released.length > 0 && notice('warning',
+      h('strong', {}, `This releases ${plural(released.length, 'held lock')}:`), keyList(released, keyName),
+      h('p', {}, 'The next waiters get them, and the holders may go on working.')),
+  ];
 }

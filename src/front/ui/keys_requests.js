@@ -342,12 +342,13 @@ export function putRequest({ key, value, revision, lifetime }, idempotencyKey) {
 /**
  * @param {Item} item the key is deleted only if it is still at this revision
  * @param {string} idempotencyKey
- * @param {boolean} isForced even if the history cannot hold it
+ * @param {{isForced: boolean, breaksLock: boolean}} consents even if the history cannot hold it, or it is a held lock
  * @returns {ApiRequest}
  */
-export function deleteRequest({ key, revision }, idempotencyKey, isForced) {
+export function deleteRequest({ key, revision }, idempotencyKey, { isForced, breaksLock }) {
   const headers = { 'If-Match': `"${revision}"`, 'Idempotency-Key': idempotencyKey };
-  return { method: 'DELETE', ...target(key, isForced ? [] : ['undoable']), headers };
+  const options = [...isForced ? [] : ['undoable'], ...breaksLock ? ['break-lock'] : []];
+  return { method: 'DELETE', ...target(key, options), headers };
 }
 
 /**
