@@ -179,7 +179,7 @@ is 'signals are passed on, the exit code comes back' '5 ended' "$? $(cat "$work/
 holder=$!
 helpers+=("$holder")
 until_true 5 test -s "$work/left"
-"$consens" del lock --quiet
+"$consens" del lock --break-lock --quiet
 wait "$holder"
 is 'a lock that is lost ends its command' 3 $?
 like '... in words' 'lock was lost; terminating the command' "$(cat "$work/err")"

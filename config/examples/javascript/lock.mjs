@@ -48,6 +48,13 @@ async function acquire(client, request, signal) {
     }
 }
 
+/** Reads the token, because a failed request may have acquired the lock without returning it. */
+async function release(client, key, value) {
+    const options = { patienceMs: RELEASE_MS };
+    const held = await client.call('json/get', { key }, options);
+    if (held.value === value) await client.call('json/unlock', { key, token: held.created }, options);
+}
+
 /** Waits for the lock, renews it while task(lock) runs, and releases it. `signal` ends the wait. */
 async function hold(client, { key, name, ttlMs, signal }, task) {
     const value = `${name} ${randomUUID()}`;
@@ -60,9 +67,7 @@ async function hold(client, { key, name, ttlMs, signal }, task) {
         return await task(lock);
     } finally {
         released.abort();
-        // Compares the value, because a failed request may have acquired the lock without returning its token.
-        const release = { if: [['value', key, '=', value]], then: [['delete', key]] };
-        await client.call('txn', release, { patienceMs: RELEASE_MS }).catch(() => {}); // not ours, or it will expire
+        await release(client, key, value).catch(() => {}); // not ours, or it will expire
     }
 }
 

@@ -56,6 +56,13 @@ def acquire(client: Client, key: str, value: str, ttl_s: int) -> int:
                 raise
 
 
+def release(client: Client, key: str, value: str) -> None:
+    """Reads the token, because an interrupted request may have acquired the lock without returning it."""
+    held = client.call("json/get", {"key": key}, patience_s=RELEASE_S)
+    if held.get("value") == value:
+        client.call("json/unlock", {"key": key, "token": held["created"]}, patience_s=RELEASE_S)
+
+
 @contextlib.contextmanager
 def hold(client: Client, key: str, name: str, ttl_s: int) -> Iterator[Lock]:
     """Waits for the lock, renews it in a thread, and releases it at the end of the `with` block."""
@@ -68,9 +75,8 @@ def hold(client: Client, key: str, name: str, ttl_s: int) -> Iterator[Lock]:
         yield lock
     finally:
         released.set()
-        # Compares the value, because an interrupted request may have acquired the lock without returning its token.
         with contextlib.suppress(Refused, Unavailable):  # the lock is not ours, or will expire
-            client.call("txn", {"if": [["value", key, "=", value]], "then": [["delete", key]]}, patience_s=RELEASE_S)
+            release(client, key, value)
 
 
 def work(client: Client, lock: Lock, output_key: str) -> None:

@@ -4,7 +4,7 @@
  * Keys are batched into transactions, and the next is filled while a node applies the previous
  * one. Only one batch is in flight, so the last line for a key wins. A batch that is definitely
  * rejected is resent key by key to find the invalid one. Keys with an owner are written last,
- * because the owner must exist; if it does not, they are skipped.
+ * because the owner must exist; if it does not, they are skipped. So are the keys of held locks.
  *
  * With --if-absent each key is a condition of its batch, which is resent without those that exist.
  */
@@ -71,11 +71,12 @@ struct import {
     consens_future_t *future; // of the batch in flight
     uint64_t keys;            // written so far
     uint64_t kept;            // existing keys, with --if-absent
-    uint64_t skipped;         // keys that could not be attached to their owner or lease
-    bool is_rejected;         // a request failed: nothing more is sent
-    bool is_unknown;          // a request may or may not have been applied
-    bool is_complete;         // except for the skipped keys
-    const char *error_code;   // NULL: no error
+    uint64_t skipped; // keys without their owner or lease, and those of held locks
+    bool has_met_lock;
+    bool is_rejected;       // a request failed: nothing more is sent
+    bool is_unknown;        // a request may or may not have been applied
+    bool is_complete;       // except for the skipped keys
+    const char *error_code; // NULL: no error
     struct error reason;
 };
 
@@ -139,15 +140,19 @@ static int fail_answer(struct import *import,
     return remote_exit_code(answer);
 }
 
-static void skip(struct import *import, const struct batch *batch, uint32_t index)
+static void
+skip(struct import *import, const struct batch *batch, uint32_t index, bool is_locked)
 {
     const struct operation *put = &batch->puts[index]->base.command.op;
+    import->has_met_lock |= is_locked;
     if (import->skipped++ < SKIPPED_SHOWN) {
         console_clear_progress();
-        log_message("consens import: line %llu of %s: \"%s\" is skipped: it cannot be "
-                    "attached to its %s",
+        log_message("consens import: line %llu of %s: \"%s\" is skipped: %s",
                     (unsigned long long)batch->lines[index], import->input.name,
-                    console_show_key(put->key).text, put->lease != 0 ? "lease" : "owner");
+                    console_show_key(put->key).text,
+                    is_locked         ? "it belongs to a held lock"
+                    : put->lease != 0 ? "it cannot be attached to its lease"
+                                      : "it cannot be attached to its owner");
     }
 }
 
@@ -181,8 +186,8 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
                        answer->item_revision > 0 &&
                        import->remote->flags[OPTION_IF_ABSENT]) {
                 import->kept++;
-            } else if (lacks_holder(answer)) {
-                skip(import, batch, from + i);
+            } else if (lacks_holder(answer) || answer->code == CONSENS_LOCKED) {
+                skip(import, batch, from + i, answer->code == CONSENS_LOCKED);
             } else {
                 int put_code = fail_answer(import, answer, batch, from + i);
                 code = code == CLI_OK || put_code == CLI_UNKNOWN ? put_code : code;
@@ -287,7 +292,7 @@ static int write_to_etcd(struct import *import, struct batch *batch)
         if (is_live) {
             puts[count++] = batch->puts[i];
         } else {
-            skip(import, batch, i);
+            skip(import, batch, i, false);
         }
     }
     if (code == CLI_OK && count > 0) {
@@ -436,12 +441,15 @@ static int run(struct import *import)
     int end_code = finish(import);
     code = code == CLI_OK ? end_code : code;
     if (code == CLI_OK && import->skipped > 0) {
+        const char *word =
+            consens_code_word(import->has_met_lock ? CONSENS_LOCKED : CONSENS_NO_OWNER);
         import->is_complete = true;
-        fail(import, consens_code_word(CONSENS_NO_OWNER),
-             "no_owner: %s %s skipped: %sthe owner is missing, has expired or has an "
+        fail(import, word,
+             "%s: %s %s skipped: %s%sthe owner is missing, has expired or has an "
              "owner itself, or the key owns keys",
-             plural_of(import->skipped, "key").text,
+             word, plural_of(import->skipped, "key").text,
              import->skipped == 1 ? "was" : "were",
+             import->has_met_lock ? "a lock is held, or " : "",
              import->remote->keeps_leases ? "the lease has ended, or " : "");
         return CLI_CONFLICT;
     }

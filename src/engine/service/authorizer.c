@@ -289,6 +289,13 @@ static bool is_refusal_final(struct authorizer *authorizer,
     return false;
 }
 
+static bool is_audited(const struct authorizer *authorizer,
+                       const struct operation *operation)
+{
+    return audit_covers(authorizer->audit, operation->number) ||
+           (operation->flags & OPERATION_BREAKS_LOCK) != 0;
+}
+
 /* `user` is NULL for a caller that needs no credential. */
 static bool check_rights(struct authorizer *authorizer,
                          struct requester *from,
@@ -298,7 +305,7 @@ static bool check_rights(struct authorizer *authorizer,
 {
     const struct command *command = &request->command;
     bool is_limited = user != NULL && !user->is_admin;
-    bool is_logged = audit_covers(authorizer->audit, request->command.op.number);
+    bool is_logged = is_audited(authorizer, &command->op);
     struct branches branches = {0};
     struct audit_subject subject = {user, request, NULL, command->op.key};
     struct missing_right missing = {0};
@@ -352,7 +359,7 @@ static bool check_anonymous(struct authorizer *authorizer,
         return false;
     }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
-    return !audit_covers(authorizer->audit, request->command.op.number) ||
+    return !is_audited(authorizer, &request->command.op) ||
            check_rights(authorizer, from, request, NULL, attempt);
 }
 
@@ -485,7 +492,7 @@ static bool is_ordinary(const struct authorizer *authorizer,
     enum op_right right = op_row_of(request->command.op.number)->right;
     return (right == NEEDS_WRITE || right == NEEDS_READ || right == NEEDS_BRANCHES) &&
            authorizer->settings->security == SERVICE_OPEN &&
-           !authorizer->settings->audits_writes;
+           !is_audited(authorizer, &request->command.op);
 }
 
 /* As in etcd, monitoring has no password, and the list of members is whole for everybody. */

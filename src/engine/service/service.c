@@ -81,7 +81,10 @@ static void command_applied(void *context,
 {
     struct service *service = context;
     uint32_t number = command->op.number;
-    bool is_of_keys = number == OP_PUT || number == OP_DELETE || number == OP_TXN;
+    // A transaction that has deleted keys may have broken a lock (K20).
+    bool has_deleted = response->effect != NULL && response->effect->deleted_count > 0;
+    bool is_of_keys =
+        number == OP_PUT || number == OP_DELETE || (number == OP_TXN && !has_deleted);
     if (service->settings.audits_writes || !is_of_keys) { // saves plain writes the call
         log_command(service, command, response,
                     waiters_find(&service->responder.waiters, request_id));
@@ -89,7 +92,7 @@ static void command_applied(void *context,
     if (command->once.bytes > 0) {
         long_polls_note_applied(&service->polls, command);
     }
-    if (response->effect != NULL && response->effect->deleted_count > 0) {
+    if (has_deleted) {
         expiry_log_skip(&service->expiries, response->revision);
         log_deletion(service, command, response, request_id);
     }

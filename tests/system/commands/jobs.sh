@@ -35,7 +35,7 @@ until_true 20 is_gone nine
 is 'so does kill -9 of lock' 0 $?
 
 begin plain lock plain --ttl 1h
-"$consens" put plain note --quiet
+"$consens" put plain note --fence "plain=$("$consens" get plain --json | jq .created)" --quiet
 has_ttl() { "$consens" ls plain --json | grep -q '"ttl_ms":3600000'; }
 until_true 20 has_ttl
 is 'a lock gets back the TTL that a put has removed' 0 $?
@@ -80,12 +80,12 @@ mkfifo full
 exec {reader}<>full
 dd if=/dev/zero of=full oflag=nonblock bs=4096 count=4096 2>/dev/null
 begin blocked lock l --ttl 1h 2>full
-"$consens" del l --quiet
+"$consens" del l --break-lock --quiet
 wait "$holder"
 is 'a loss is acted on while stderr is full' '3 ended' "$? $(worker blocked)"
 begin broken lock l --ttl 1h 2>full {reader}<&-
 exec {reader}<&-
-"$consens" del l --quiet
+"$consens" del l --break-lock --quiet
 wait "$holder"
 is '... or has no reader' '3 ended' "$? $(worker broken)"
 "$consens" lock l -- "$consens" del l --quiet 2>err

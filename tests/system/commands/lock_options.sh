@@ -9,9 +9,8 @@ cd "$work" || exit
 CONSENS_TOKEN=$("$consens" token add team --write t/ --config consens.cfg 2>out)
 export CONSENS_TOKEN CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000))
 
-# job ID: runs until ID.stop exists. It takes one of three places, and ignores SIGTERM if ID.stubborn exists.
+# job ID: runs until ID.stop exists. It takes one of three places.
 cat >job <<'END'
-test -e "$1.stubborn" && trap '' TERM
 for place in 1 2 3 none; do exec 9>"${1%%-*}.place$place"; flock -n 9 && break; done
 echo "$place" >>"${1%%-*}.places"
 echo "$CONSENS_FENCE" >"$1.fence"
@@ -49,21 +48,23 @@ is 'the next leader replaces the value' 10.0.0.3:80 "$("$consens" get t/v)"
 stop v-3
 is 'no key remains' '' "$(keys v)"
 
-# ---- holders that are taken away or fail. Their successors take seconds, and are checked last.
-touch del-1.stubborn name-1.stubborn
+# ---- holders that are broken or fail. Their successors take seconds, and are checked last.
 for id in del-{1,2,3} name-{1,2,3}; do hold "$id" --holders 3; done
 for id in hang-{1,2,3}; do hold "$id" --holders 3 --ttl 4s; done
 started del-{1,2,3} name-{1,2,3} hang-{1,2,3}
 is 'three holders run at once' 0 $?
 hold del-4 --holders 3
 for id in hang-{4,5}; do hold "$id" --holders 3 --ttl 4s; done
-"$consens" lock t/name -- sh -c 'flock -n name.place1 flock -n name.place2 flock -n name.place3 true' &
+"$consens" lock t/name -- true &
 plain=$!
 helpers+=("$plain")
 until_true 20 waiting 4
 is 'the others wait in blocking requests' 0 $?
-"$consens" del "$(seat_of del-1)" --quiet
-"$consens" del t/name --quiet
+for key in "$(seat_of del-1)" t/name; do
+    is 'a team can neither delete nor break a seat or its semaphore' '3 6' \
+        "$({ "$consens" del "$key"; echo $?; "$consens" del "$key" --break-lock; echo $?; } 2>out | xargs)"
+    env -u CONSENS_TOKEN "$consens" del "$key" --break-lock --config consens.cfg --quiet
+done
 kill -STOP "${pid[hang-1]}"
 { kill -KILL "${pid[hang-2]}" && wait "${pid[hang-2]}"; } 2>out
 
@@ -152,12 +153,14 @@ done
 
 # ---- the successors
 started del-4 hang-{4,5}
-is 'the seats of deleted, suspended and killed holders are taken again' 0 $?
-is '... only after their jobs have ended' '' "$(grep -h none ./*.places)"
+is 'the seats of broken, suspended and killed holders are taken again' 0 $?
+is '... the last two only after their jobs have ended' '' "$(grep none hang.places)"
 wait "${pid[del-1]}"
-is 'the holder of a deleted seat says so' '3 consens lock: t/del was lost; terminating the command' "$? $(<del-1.err)"
+is 'the holder of a broken seat says so' '3 consens lock: t/del was lost; terminating the command' "$? $(<del-1.err)"
 wait "$plain"
-is 'a plain lock starts only after all jobs of a deleted semaphore' '0 ' "$? $(keys name)"
+is 'a broken semaphore passes to a plain lock' 0 $?
+for id in name-{1,2,3}; do wait "${pid[$id]}"; echo $?; done >out
+is '... and its holders end and leave their seats' '3 3 3 ' "$(xargs <out) $(keys name)"
 kill -CONT "${pid[hang-1]}" && wait "${pid[hang-1]}"
 is 'the suspended holder has lost its seat' 3 $?
 for id in del-{2,3,4} hang-{3,4,5}; do stop "$id" || echo "$id"; done >out

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A lock has one holder (K17): against the clients of etcd's API, and after another client has deleted it.
+# A lock has one holder (K17 to K20): against the clients of etcd's API, and those that would delete it.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 unset CONSENS_FENCE
@@ -8,13 +8,10 @@ is 'the node is ready' 0 $?
 export CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000))
 cd "$work" || exit
 
-# It runs until NAME.stop exists, and then ends only after SIGKILL if NAME.stubborn exists.
+# It runs until NAME.stop exists.
 cat >job <<'END'
-test -e "$1.stubborn" && trap '' TERM
-exec 9>"$1.running"
-flock -n 9 || touch "$1.both"
 touch "$1.started"
-until test -e "$1.stop"; do sleep 0.05 9>&-; done
+until test -e "$1.stop"; do sleep 0.05; done
 END
 hold() { # NAME [OPTION...]: sets holder
     "$consens" lock "$@" -- sh job "${1//\//-}" 2>"${1//\//-}.err" &
@@ -27,9 +24,8 @@ v3() { curl -sS -m 30 "http://$(etcd_address 0)/v3/$1" -d "$2"; }
 etcd_lock() { v3 lock/lock "{\"name\": \"$(base64_of "$1")\", \"lease\": $2}"; }
 etcd_put() { v3 kv/put "{\"key\": \"$(base64_of "$1")\", \"lease\": $2}" >out; }
 exists() { "$consens" get "$1" &>out; }
-is_missing() { ! exists "$1"; }
-# Prints 1 if a new holder tells its terminal that it waits out a grace.
-waits_for_grace() { python3 "$here/typist.py" "$consens" lock "$1" -- true </dev/null | grep -c 'for the last holder'; }
+http() { curl -sS -m 30 "$(url 0)/$1" "${@:2}"; }
+http_lock() { http "-/json/lock$2" -d "{\"key\": \"$1\", \"ttl_ms\": 60000}"; }
 for lease in 1 2 3 4; do v3 lease/grant "{\"ID\": $lease, \"TTL\": 600}" >out; done
 
 # ---- etcd's clients
@@ -63,41 +59,54 @@ is 'other keys do not block a lock' ran "$("$consens" lock b --wait 0s -- echo r
 etcd_put b/3 3
 is 'a holder is found among many keys' 3 "$("$consens" lock b --wait 0s -- true 2>out; echo $?)"
 
-# ---- the marker
-hold c
-has_started c
-is 'a clear deletes the marker' 1 "$("$consens" clear c/)"
-until_true 20 exists c/.consens-lock
-is 'a marker that is deleted returns, and the command goes on' '0 ' "$? $(cat c.err)"
-etcd_put c/4 4
-"$consens" del c/.consens-lock --quiet
-wait "$holder"
-is '... unless an etcd client has passed it' '3 c/4' "$? $("$consens" ls c)"
+# ---- /-/json/lock
+etcd_lock h 4 >out
+like "a lock over HTTP is refused beside etcd's" "412.*a client of etcd's API holds" "$(http_lock h '')"
+http_lock h '?wait=30s' >granted &
+waiter=$!
+helpers+=("$waiter")
+has_waiter() { http 'h%2F?waiters' | grep -q '"count":1'; }
+until_true 20 has_waiter
+v3 lease/revoke '{"ID": 4}' >out
+wait "$waiter"
+token=$(field_of "$(cat granted)" token)
+like '... or waits for it' '^[1-9]' "$token"
+etcd_lock h 2 >second &
+second=$!
+helpers+=("$second")
+until_true 20 exists h/2
+is 'the command waits for it' 3 "$("$consens" lock h --wait 0s -- true 2>out; echo $?)"
+is "so does etcd's client" 1 "$(holds_within 1 test -s second; echo $?)"
+like 'its token releases it' '"deleted"' "$(http -/json/unlock -d "{\"key\": \"h\", \"token\": $token}")"
+wait "$second"
+like '... to that client' '"key"' "$(cat second)"
+first=$(http_lock once '?idempotency-key=k')
+is 'a retry gets the same token' "$(field_of "$first" token)" "$(field_of "$(http_lock once '?idempotency-key=k')" token)"
+"$consens" put host up --ttl 60s --quiet
+like 'a lock may have an owner' '"token"' "$(http -/json/lock -d '{"key": "owned", "owner": "host"}')"
+like '... which cannot take it along' 'locked: the key owns a held lock' "$("$consens" del host 2>&1)"
 
-# ---- a lock that is taken away
-for way in 'del locks/1' 'clear locks/' 'put locks/3 other --ttl 1ms' 'touch locks/4 --ttl 1ms'; do
-    number=$((${number:-0} + 1))
-    touch "locks-$number.stubborn"
-    hold "locks/$number" --ttl 9s
-    has_started "locks-$number"
-    kill -STOP "$holder" # or it might restore the TTL in time
+# ---- a lock cannot be taken away
+hold locks/1
+has_started locks-1
+for way in 'del locks/1' 'put locks/1 other' 'touch locks/1 --ttl 1ms' 'incr locks/1' 'del locks/1/.consens-lock'; do
     # shellcheck disable=SC2086
-    "$consens" $way >out
-    until_true 20 is_missing "locks/$number"
-    kill -CONT "$holder"
-    "$consens" lock "locks/$number" --wait 20s -- flock -n "locks-$number.running" true
-    is "after $way, the next command starts when the last one has ended" 0 $?
-    touch "locks-$number.stop"
-    wait "$holder"
+    like "$way is refused" 'locked: .*fencing token.* 3$' "$({ "$consens" $way 2>&1; echo $?; } | paste -sd' ')"
 done
+like '... also over HTTP' 'held lock.*409$' "$(http locks/1 -XDELETE -w '%{http_code}' | paste -sd' ')"
+like "... and over etcd's API" 'held lock' "$(v3 kv/deleterange "{\"key\": \"$(base64_of locks/1)\"}")"
+"$consens" put locks/2 plain --ttl 60s --quiet
+is 'a clear skips it, and deletes other keys with a TTL' 1 "$("$consens" clear locks/)"
+v3 kv/deleterange "{\"key\": \"$(base64_of locks/)\", \"range_end\": \"$(base64_of locks0)\"}" >out
+printf '{"key":"locks/%s","value":""}\n' 1 3 | "$consens" import >out 2>&1
+like 'an import skips it' '^3 .*"locks/1" is skipped: it belongs to a held lock' "$? $(paste -sd' ' out)"
+is 'its holder has noticed nothing' 'locks/1 locks/1/.consens-lock locks/3 ' "$("$consens" ls locks/ | paste -sd' ') $(cat locks-1.err)"
 
-hold d
-has_started d
-"$consens" del d --quiet
-is 'a terminal is told of the grace' 1 "$(waits_for_grace d)"
-is 'there is none after a release' 0 "$(waits_for_grace d)"
-hold e --ttl 1s
-has_started e
-kill_quietly() { kill -KILL "$1" && wait "$1"; } 2>out
-kill_quietly "$holder"
-is '... nor after an expiry' 0 "$(waits_for_grace e)"
+# ---- a break
+is 'an administrator breaks it' deleted "$("$consens" del locks/1 --break-lock)"
+wait "$holder"
+is '... which ends its command' '3 consens lock: locks/1 was lost; terminating the command' "$? $(cat locks-1.err)"
+http -/txn -d '{"then": [["delete", "owned", {"break_lock": true}], ["put", "x", ""]]}' >out
+has_lines() { test "$(grep -c 'event=audit.*break_lock=1' "$work/node-0.log")" = 2; }
+until_true 20 has_lines
+like '... and is audited' 'address=127.0.0.1 operation=delete key="locks/1" result=deleted' "$(grep break_lock=1 "$work/node-0.log")"

@@ -33,7 +33,7 @@ begin held lock held
 begin unguarded sync app/ e --once
 begin lost lock lost
 set_key app/color blue
-consens del lost --quiet
+consens del lost --break-lock --quiet
 until_true 30 test -s held.shell
 kill -KILL "$(cat held.shell)" "$(cat unguarded.guard)"
 

@@ -27,8 +27,8 @@ code -XDELETE "$(url 0)/locks/site" >/dev/null
 echo 0 >"$work/fence"
 is "a fence of 0 does not hold while nobody has the lock" "412 412 412" "$(follow Lock 2,4)"
 is "nor for a txn" 412 "$(code "$(url 0)/-/txn?fence=locks/site=0" -d '{"then": [["put", "site/config", ""]]}')"
-is "the lock is taken" 201 "$(follow Lock 1)"
-code -XDELETE "$(url 0)/locks/site" >/dev/null
+is "the lock is taken" 200 "$(follow Lock 1)"
+code -XDELETE "$(url 0)/locks/site?break-lock" >/dev/null
 put 0 locks/site next >/dev/null
 is "a holder that has lost it changes nothing" "412 412 412" "$(follow Lock 2,4)"
 is "the next holder is undisturbed" "200 404" "$(statuses locks/site site/config)"
@@ -37,30 +37,30 @@ put 0 leader other >/dev/null
 is "a candidate loses" "412 400 200 other" "$(follow 'Leader election') $(get 0 leader)"
 
 code -XDELETE "$(url 0)/leader" >/dev/null
-is "a candidate wins" 201 "$(follow 'Leader election' 1)"
-code -XDELETE "$(url 0)/leader" >/dev/null
+is "a candidate wins" 200 "$(follow 'Leader election' 1)"
+code -XDELETE "$(url 0)/leader?break-lock" >/dev/null
 put 0 leader other >/dev/null
 is "it does not lead if its key is gone by then" 412 "$(follow 'Leader election' 2)"
 
 is "an expired host can neither add a service nor renew" "409 200 404" "$(follow 'Service registration' 2,4)"
 
 lock() { "$consens" lock "$@" --wait 0s -- echo ran 2>&1; }
-is "a job is due" "201 200 201 200" "$(follow 'Once per period')"
-is "but only once" "201 412 200" "$(follow 'Once per period' '1,3p;5')"
+is "a job is due" "200 200 201 200" "$(follow 'Once per period')"
+is "but only once" "200 412 200" "$(follow 'Once per period' '1,3p;5')"
 like "also for the command" 'already ran' "$(lock backup --every 1d)"
 code -XDELETE "$(url 0)/backup.last" >/dev/null
-is "whose run counts over HTTP" "ran 201 412 200" "$(lock backup --every 1d) $(follow 'Once per period' '1,3p;5')"
+is "whose run counts over HTTP" "ran 200 412 200" "$(lock backup --every 1d) $(follow 'Once per period' '1,3p;5')"
 
 put 0 encode other >/dev/null
-is "a plain lock keeps a client from the semaphore" "412 200 412 412 404" "$(follow Semaphore)"
+is "a plain lock keeps a client from the semaphore" "412 200 412 404 400 400" "$(follow Semaphore)"
 code -XDELETE "$(url 0)/encode" >/dev/null
-is "a client takes a seat" "201 200 200" "$(follow Semaphore 1,3)"
+is "a client takes a seat" "200 200 200" "$(follow Semaphore 1,3)"
 is "the command takes another" ran "$(lock encode --holders 3)"
 code -XPUT "$(url 0)/encode.holders/[2-3]" -d '' >/dev/null 2>&1
 like "but not a fourth" 'is held by up to 3 holders' "$(lock encode --holders 3)"
-code -XDELETE "$(url 0)/encode.holders/h1" >/dev/null
+code -XDELETE "$(url 0)/encode.holders/h1?break-lock" >/dev/null
 put 0 encode.holders/4 '' >/dev/null
-is "a fourth client gets no seat, and frees none" "412 200 412 412 404 3" \
+is "a fourth client gets no seat, and frees none" "412 200 412 404 400 400 3" \
     "$(follow Semaphore) $(get 0 encode.holders/ | wc -l)"
 
 is "an empty queue has nothing to claim" "200 400" "$(follow 'Work queue' 3,4)"

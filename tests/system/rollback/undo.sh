@@ -24,7 +24,7 @@ is 'the others have their TTL and their owner' '3600000 web/lease' "$(c export |
 is 'the old fencing token is void' 3 "$(c put x 1 --fence "web/lease=$token" >out 2>&1; echo $?)"
 
 # ---- a held lock
-c lock held/job -- "$consens" clear held/ >out 2>err
+c lock held/job -- true >out 2>err
 deletion=$(c history --prefix held/ --json 2>err | jq -s 'map(select(.event != "put"))[0].revision')
 is 'a lock does not return without its holder' 'held/job lock held/job/.consens-lock no_owner 0' \
     "$(post "revision=$deletion&yes" | jq -r '(.changes[] | .key, .reason), .create' | xargs)"
