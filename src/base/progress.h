@@ -20,8 +20,9 @@ struct progress {
     // ... then its slots are replayed.
     _Atomic uint64_t slot; // the last one applied
     _Atomic uint64_t slots;
-    atomic_bool is_over;   // the engine serves requests
-    atomic_bool is_ending; // the engine may end before it reads a new request
+    atomic_bool is_over;       // the engine serves requests
+    atomic_bool is_ending;     // the engine may end before it reads a new request
+    _Atomic uint64_t awake_ms; // sleep.h; the main thread advances it until `is_over`
     // The node cannot serve etcd's clients until it has caught up, so they should use another one.
     atomic_bool is_catching_up;
     atomic_bool is_cut_off;       // from the leader, by a link (H4) or its disk (H8)

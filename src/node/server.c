@@ -12,6 +12,7 @@
 #include "base/limits/memory.h"
 #include "base/limits/socket_memory.h"
 #include "base/log.h"
+#include "base/sleep.h"
 #include "base/spare.h"
 #include "config/transport.h"
 #include "front/rest/rest.h"
@@ -137,6 +138,7 @@ static void *run_engine(void *context)
 static bool start_engine(struct run *run, int *out_exit_code, struct error *out_error)
 {
     CHECK(sem_init(&run->http_started, 0, 0) == 0);
+    atomic_store(&run->progress.awake_ms, clock_boot_ms());
     int error = pthread_create(&run->engine_thread, NULL, run_engine, run);
     if (error != 0) {
         *out_exit_code = ENGINE_EXIT_OS_ERROR;
@@ -165,8 +167,9 @@ static int wait_for_signal(struct run *run)
         }
         if (atomic_load(&run->progress.is_over)) {
             start_warnings_refresh(run->engine);
-        } else if (is_heard) {
-            is_heard = notify_send(NOTIFY_BUSY);
+        } else { // a long replay is no sleep
+            (void)sleep_measure_ms(&run->progress.awake_ms, clock_boot_ms());
+            is_heard = is_heard && notify_send(NOTIFY_BUSY);
         }
         resources_follow_limit(run->settings, clock_now_ms());
         resources_tune_allocator();

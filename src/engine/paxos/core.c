@@ -49,7 +49,7 @@ static void recover_state(struct paxos_core *core,
     core->disk.block = recovered->block;
     for (uint32_t member = 0; member < core->index_count; member++) {
         // No peer counts as silent before this node has listened (Z6).
-        core->peers[member].heard_ms = core->now_ms;
+        core->peers[member].heard_ms = core->peers[member].replied_ms = core->now_ms;
         // With --adopt the directories may date from different times, so their watermarks of each
         // other are not evidence (G2).
         if (!core->settings.adopts) {

@@ -508,6 +508,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     struct peer *peer = &core->peers[message->from];
     peer->reply = *reply;
     peer->has_replied = true;
+    peer->replied_ms = core->now_ms;
     if (election->is_overtime) {
         election->round_end_ms = core->now_ms; // it may be the last missing reply
     }

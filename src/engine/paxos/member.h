@@ -41,14 +41,15 @@ static inline bool id_is_awaited(struct paxos_id id)
 }
 
 struct paxos_member {
-    uint64_t heard_ms;  // the member's last message, or this node's startup
-    uint64_t boot;      // the highest that it has shown
-    bool is_joining;    // the last reply at its address came from a learner (M1)
-    bool is_known;      // the fields below are set; for peers, from the last heartbeat
-    bool is_recovering; // it does not vote: it is recovering, or it abstains
-    bool abstains;      // it has lost slots (P5) or is a learner (M1)
-    uint32_t level;     // the highest that its release supports (K3); 0 until it is heard
-    bool is_answering;  // it replied to a heartbeat within the stall time
+    uint64_t heard_ms;   // the member's last message, or this node's startup
+    uint64_t replied_ms; // likewise, its last reply to a round that had not ended
+    uint64_t boot;       // the highest that it has shown
+    bool is_joining;     // the last reply at its address came from a learner (M1)
+    bool is_known;       // the fields below are set; for peers, from the last heartbeat
+    bool is_recovering;  // it does not vote: it is recovering, or it abstains
+    bool abstains;       // it has lost slots (P5) or is a learner (M1)
+    uint32_t level;    // the highest that its release supports (K3); 0 until it is heard
+    bool is_answering; // it replied to a heartbeat within the stall time
     uint32_t round_trip_ms; // of heartbeats (E9)
     cs_slot durable;        // length of its log on disk
     cs_slot decided;        // as far as it knew

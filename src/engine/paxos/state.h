@@ -186,6 +186,7 @@ struct peer {
     struct paxos_change refused;  // its last request that this node refused
     // election
     bool has_replied;                   // in this round, or it is skipped (E12)
+    uint64_t replied_ms;                // when that last became true by a reply
     struct paxos_heartbeat_reply reply; // the latest
     // phase 1
     bool has_promised;

@@ -148,6 +148,7 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t memb
     uint64_t levels = round / PAXOS_ROUNDS_PER_LEVEL;
     struct paxos_member member = {
         .heard_ms = is_self ? core->now_ms : peer->heard_ms,
+        .replied_ms = is_self ? core->now_ms : peer->replied_ms,
         .boot = is_self ? core->settings.boot : peer->seen.boot,
         .is_joining = !is_self && peer->learner_heard_ms > peer->heard_ms,
         .is_known = is_self || peer->reply.round != 0,

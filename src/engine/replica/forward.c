@@ -12,6 +12,7 @@
  *     this node's promise at its start. No earlier run can have led under such a ballot. Until the
  *     startup check has passed, that promise is unknown, because the disk may have gone back in
  *     time (G2); nothing is refused then.
+ *   - It refuses the frames of a member that may have slept, because they may be old (X10).
  *   - Commands that are still queued when a leadership ends are refused, not proposed later.
  *   - A follower may repeat a frame, with its number. It puts a write into a new frame only if the
  *     old one was refused or can no longer be applied (inflight.c). Any other write waits until it
@@ -19,6 +20,7 @@
  */
 #include "base/check.h"
 #include "base/extremes.h"
+#include "base/sleep.h"
 #include "engine/kv/store/teams.h"
 #include "engine/paxos/member_health.h"
 #include "engine/paxos/timers.h"
@@ -363,7 +365,9 @@ void forward_receive(struct replica *replica, const struct wire_forward *forward
     forward_refuse_orphans(replica);
     const struct replica_settings *settings = &replica->settings;
     const struct write_queue *queue = &replica->writes;
-    bool is_led = replica_is_candidate(replica) && !replica->is_stopping &&
+    uint64_t replied_ms = paxos_member_of(replica->core, forward->from).replied_ms;
+    bool is_awake = replica->now_ms < replied_ms + SLEEP_MS;
+    bool is_led = replica_is_candidate(replica) && !replica->is_stopping && is_awake &&
                   ballot_is(forward->ballot, replica->view.promised);
     bool is_promise_known = replica->view.role >= PAXOS_FOLLOWER;
     bool is_full = !kv_has_teams(replica->kv) &&

@@ -220,7 +220,9 @@ enum cs_status order_receive(struct engine *engine,
     bool was_live = now_ms < known->order_until_ms;
     report.is_busy = peer_facts_has_other_order(known, &order, now_ms);
     bool is_needed = order.kind == BOOTSTRAP_RECOVER || !known->start.facts[DISK_STARTED];
-    if (!report.is_busy && !order.is_question && is_needed && call->may_order) {
+    bool is_fresh = now_ms >= engine->starting->orders_from_ms;
+    if (!report.is_busy && !order.is_question && is_needed && is_fresh &&
+        call->may_order) {
         if (!was_live) {
             log_line(LOG_LEVEL_INFO, "event=bootstrap_ordered kind=%s",
                      KINDS[order.kind]);

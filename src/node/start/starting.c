@@ -20,7 +20,10 @@
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_import.h"
 
-enum { WATCH_EVERY_MS = 100 };
+enum {
+    WATCH_EVERY_MS = 100,
+    STALE_ORDERS_MS = 1000, // after a gap, the node reads its sockets within this time
+};
 
 static bool *facts_of(struct starting *starting)
 {
@@ -446,6 +449,15 @@ void starting_resume(struct engine *engine)
     starting->watch_ms = 0;
     starting_watch(engine,
                    clock_now_ms()); // a report of the last run's facts would mislead
+}
+
+/* An order that is older than its lifetime is void. A command that still runs repeats it (X10). */
+void starting_note_gap(struct starting *starting, uint64_t gap_ms)
+{
+    if (gap_ms >= BOOTSTRAP_ORDER_MS) {
+        starting->found.peer_facts.order_until_ms = 0;
+        starting->orders_from_ms = clock_now_ms() + STALE_ORDERS_MS;
+    }
 }
 
 /* The start's decision goes on while the node runs, because only then do its peers respond. */

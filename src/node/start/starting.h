@@ -22,6 +22,7 @@ struct starting { // begins as zero, and lasts as long as the process
     struct error warnings[START_WARNINGS]; // for the status; "": none
     bool is_order_refused;                 // the warning of bootstrap is final
     uint64_t watch_ms;                     // of the next regular step
+    uint64_t orders_from_ms; // earlier orders may have waited in a socket (X10)
     // While the node runs on a stage (Z14):
     struct paxos_id former; // the cluster of the old files
     struct files old_files; // read-only: `consens recover` may read them meanwhile
@@ -49,6 +50,8 @@ enum engine_exit starting_choose_index(struct engine *engine, struct error *out_
 struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t revision);
 /* Before the first turn of a run. */
 void starting_resume(struct engine *engine);
+/* The engine has not run for that long. */
+void starting_note_gap(struct starting *starting, uint64_t gap_ms);
 /* After each turn. It may set the engine's exit code. */
 void starting_watch(struct engine *engine, uint64_t now_ms);
 /* The core has found that the node is no member. True: it must restart, and not exit. */
