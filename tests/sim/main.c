@@ -57,6 +57,7 @@ static const struct later_world {
     {"--outages", OUTAGES_EVERY, outages_run},
     {"--tolerance", TOLERANCE_EVERY, tolerance_run},
     {"--heartbeats", HEARTBEATS_EVERY, heartbeats_run},
+    {"--promises", 0, promises_run},
     {"--starts", 0, starts_run},
 };
 
@@ -108,6 +109,7 @@ static const char usage[] =
     "  --heartbeat MS   this setting of server/heartbeat in every world\n"
     "  --heartbeats     only the world with another heartbeat, in every seed\n"
     "  --etcd           only the world of etcd's API, in every seed\n"
+    "  --promises       only the world of locks, undo, erase and quotas, in every seed\n"
     "  --restores       only the world of restores, in every seed\n"
     "  --members        only the world of changing members, in every seed\n"
     "  --slow-disks     only the world of slow disks, in every seed\n"
@@ -120,6 +122,7 @@ static const char usage[] =
     "  --tally          the same, and what rules were come through, for the script\n"
     "  --monitor-alone  only what the monitor of each step finds is a failure\n"
     "  --lincheck-alone only a history that is not linearizable is a failure\n"
+    "  --judge RULE     only a finding whose name begins so is a failure\n"
     "  --shrink S       make failing seed S smaller, at most --seconds T (60)\n"
     "To leave something out of a seed's world:\n"
     "  --nodes N --clients N --operations N    fewer of them\n"
@@ -228,6 +231,10 @@ static bool parse_value(struct options *options, const char *name, const char *t
 {
     uint64_t number = 0;
     if (variant_parse(&options->variant, name, text)) {
+        return true;
+    }
+    if (text != nullptr && strcmp(name, "--judge") == 0) {
+        options->sole_judge = text;
         return true;
     }
     if (text == NULL || !parse_number(text, &number)) {
@@ -465,7 +472,10 @@ int main(int argument_count, char **arguments)
     world->sole_judge = options.sole_judge;
     world->variant = options.variant;
     if (options.shrinks) {
-        if (options.first % ETCD_EVERY == 0 && world_run(world, options.first, false)) {
+        if (options.alone != nullptr && options.alone->run == promises_run) {
+            world->options.has_promises = true;
+        } else if (options.first % ETCD_EVERY == 0 &&
+                   world_run(world, options.first, false)) {
             world->options.has_etcd = true; // the failure is in its second world
         }
         bool is_shrunk =

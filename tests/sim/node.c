@@ -113,6 +113,7 @@ static void make_settings(struct world *world,
         .snapshot_part_bytes = swarm->snapshot_part_bytes,
         .history_bytes = swarm->history_bytes,
         .absence_ms = world->seed % 4 == 3 ? 2000 : 0,
+        .state_bytes_max = world->promises != nullptr ? promises_state_limit(world) : 0,
         .checkpoint_slots = 16,
     };
     struct paxos_settings *core = &settings->core;
@@ -131,6 +132,8 @@ static void
 make_service(struct world *world, struct node *node, const struct wal_recovery *recovery)
 {
     const struct swarm *swarm = &world->swarm;
+    const bool has_callers =
+        swarm->has_tokens || swarm->has_etcd || world->promises != nullptr;
     const struct service_settings settings = {
         .cluster_name = "sim",
         .durability = WAL_SYNC,
@@ -138,12 +141,14 @@ make_service(struct world *world, struct node *node, const struct wal_recovery *
         .audits_writes = auditing_is_on(world),
         .audited_slot = auditing_restart(node, recovery),
         .etcd_url = swarm->has_etcd ? "http://sim" : NULL,
-        .security = swarm->has_tokens || swarm->has_etcd ? SERVICE_MIXED : SERVICE_OPEN};
-    const struct service_callbacks callbacks = {.context = &contexts[node->index],
-                                                .respond = answer,
-                                                .audit = auditing_take_line,
-                                                .send_event = tell,
-                                                .wall_us = tokens_clock_of(world, node)};
+        .security = has_callers ? SERVICE_MIXED : SERVICE_OPEN};
+    const struct service_callbacks callbacks = {
+        .context = &contexts[node->index],
+        .respond = answer,
+        .audit = auditing_take_line,
+        .send_event = tell,
+        .wall_us = world->promises != nullptr ? promises_wall_clock(node)
+                                              : tokens_clock_of(world, node)};
     node->service = service_new(node->replica, &settings, &callbacks);
 }
 
@@ -527,6 +532,9 @@ void node_turn(struct world *world, struct node *node)
     readiness_note_turn(world, node);
     watchers_judge_turn(world, node);
     auditing_judge_turn(world, node);
+    if (world->promises != nullptr) {
+        promises_judge_turn(world, node);
+    }
     if (replica_halt(node->replica) != PAXOS_HALT_NONE) {
         end_halted(world, node);
         return;
@@ -560,6 +568,9 @@ static void append_log(void *context, struct queued_record **queued)
     CHECK(record_unpack(view_of_buffer(&packed), &record));
     if (record.persist.token != 0) { // else it changes nothing that the core speaks of
         judge_append(port->world, port->node);
+    }
+    if (port->world->promises != nullptr) {
+        promises_note_record(port->world, view_of_buffer(&packed));
     }
     logging_append(port->world, port->node, view_of_buffer(&packed));
     buffer_fini(&packed);
@@ -603,6 +614,10 @@ static void answer(void *context, uint64_t client, struct response *reply)
 static bool tell(void *context, uint64_t client, const struct response *reply)
 {
     const struct port_context *port = context;
+    if (promises_is_client(client)) {
+        promises_take(port->world, port->node, client, reply);
+        return true;
+    }
     return (tokens_is_client(client) ? tokens_take_event
             : etcd_is_client(client)
                 ? etcd_take_event

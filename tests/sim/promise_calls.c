@@ -106,10 +106,10 @@ static void draw_grant(struct world *world, struct promise_call *call)
 {
     const struct cs_view name = promise_key(KEY_LOCK);
     const uint64_t ttl_ms = 100 + draw_ttl_ms(world);
-    struct operation steps[] = {
-        put_of(name, new_value(world, call, MARK_BYTES + 1)),
-        put_of(promise_key(KEY_MARKER), promise_format(world, "%u", (unsigned)ttl_ms))};
+    struct operation steps[] = {put_of(name, new_value(world, call, MARK_BYTES + 1)),
+                                put_of(promise_key(KEY_MARKER), (struct cs_view){})};
     steps[0].ttl_ms = ttl_ms;
+    steps[0].owner = promise_key(promise_one_in(world, 3) ? KEY_OWNER : KEY_NONE);
     steps[1].owner = name;
     call->purpose = FOR_GRANT;
     set_txn(world, call,
@@ -453,8 +453,16 @@ static bool add_ballast(struct world *world)
 static void draw_erase(struct world *world)
 {
     struct promise_call *call = promise_new_call(world, ACTOR_ROOT, 0);
-    call->request.command.op =
-        (struct operation){.number = OP_ERASE, .key = draw_key(world)};
+    struct operation *op = &call->request.command.op;
+    if (!promise_one_in(world, 4)) {
+        *op = (struct operation){.number = OP_ERASE, .key = draw_key(world)};
+        return;
+    }
+    *op =
+        (struct operation){.number = OP_COMPACT, .amount = (int64_t)draw_revision(world)};
+    struct promise_call *next = promise_new_call(world, ACTOR_ROOT, THINK_US);
+    next->request.command.op.number = OP_DEFRAGMENT;
+    call->request.is_etcd = next->request.is_etcd = true;
 }
 
 /* While a call of the setup may be under way, the same one is not sent again and again. */

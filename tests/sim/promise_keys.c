@@ -3,6 +3,8 @@
  */
 #include "sim/promise_state.h"
 
+#include "base/extremes.h"
+
 #include <inttypes.h>
 
 static const char *name_of(enum shared_key key)
@@ -17,26 +19,22 @@ static bool is_unchanged(const struct promise_step *step, enum shared_key key)
 
 /* ---- locks ---- */
 
-static bool has_fencing_token(const struct promise_step *step, uint64_t token)
+/* True if the command has the key's fencing token, or is an administrator's break of the key. */
+static bool may_end(const struct promise_step *step, enum shared_key key)
 {
     for (uint32_t i = 0; i < step->branches.total.condition_count; i++) {
         const struct condition *condition = &step->branches.conditions[i];
-        if (condition->what == CONDITION_CREATED && condition->number == token &&
+        if (condition->what == CONDITION_CREATED &&
             condition->relation == RELATION_EQUAL &&
-            promise_find_key(condition->key) == KEY_LOCK) {
+            condition->number == step->before.keys[key].created &&
+            promise_find_key(condition->key) == key) {
             return true;
         }
     }
-    return false;
-}
-
-/* The break of a key that owns the lock would do as well, but this lock has no owner. */
-static bool is_break(const struct promise_step *step)
-{
     const struct operation *first = step->branches.operations;
     return step->command != nullptr && step->command->user == 0 &&
            (first->flags & OPERATION_BREAKS_LOCK) != 0 &&
-           promise_find_key(first->key) == KEY_LOCK;
+           promise_find_key(first->key) == key;
 }
 
 static bool aims_at_lock(const struct promise_step *step)
@@ -47,38 +45,46 @@ static bool aims_at_lock(const struct promise_step *step)
            view_begins_with(promise_key(KEY_MARKER), first->key);
 }
 
+/* The log time at which the lock ends unless somebody renews it, or its owner. */
+static uint64_t find_deadline_ms(const struct picture *picture)
+{
+    const enum shared_key keys[] = {KEY_LOCK, KEY_MARKER, picture->keys[KEY_LOCK].owner};
+    uint64_t least_ms = NEVER;
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        const uint64_t deadline_ms = picture->keys[keys[i]].deadline_ms;
+        least_ms = deadline_ms != 0 ? smaller(least_ms, deadline_ms) : least_ms;
+    }
+    return least_ms;
+}
+
 static void judge_held_lock(struct world *world, const struct promise_step *step)
 {
     struct promises *promises = world->promises;
-    const struct picture_key *lock = &step->after.keys[KEY_LOCK];
+    const enum shared_key owner = step->before.keys[KEY_LOCK].owner;
+    const uint64_t deadline_ms = find_deadline_ms(&step->before);
     const bool is_intact = is_unchanged(step, KEY_LOCK) &&
                            is_unchanged(step, KEY_MARKER) &&
-                           step->after.keys[KEY_MARKER].deadline_ms == 0;
-    if (has_fencing_token(step, promises->lock_token)) {
-        // Its holder renews it, or else gives it up.
-        promises->lock_deadline_ms =
-            is_intact && lock->deadline_ms != step->before.keys[KEY_LOCK].deadline_ms
-                ? step->time_ms + promises->lock_ttl_ms
-                : promises->lock_deadline_ms;
-        promises->lock_token = is_intact ? promises->lock_token : 0;
-        world->stats->promises[PROMISE_SAW_RELEASED] += !is_intact;
-    } else if (step->command == nullptr && !is_intact &&
-               step->time_ms >= promises->lock_deadline_ms) {
-        promises->lock_token = 0;
+                           find_deadline_ms(&step->after) >= deadline_ms;
+    if (is_intact) {
+        world->stats->promises[PROMISE_SAW_DEFENDED] += aims_at_lock(step);
+        return;
+    }
+    if (step->command == nullptr && step->time_ms >= deadline_ms) {
         PROMISE_SAW(world, EXPIRED);
-    } else if (!is_intact && is_break(step)) {
-        promises->lock_token = 0;
-        PROMISE_SAW(world, BROKEN);
-    } else if (!is_intact || lock->deadline_ms < promises->lock_deadline_ms) {
+    } else if (!may_end(step, KEY_LOCK) && (owner == KEY_NONE || !may_end(step, owner))) {
         PROMISE_FAIL(world, "I27", nullptr,
                      "the lock of token %" PRIu64
                      " is ended, changed or shortened %" PRIu64
                      " ms before its time, without that token",
-                     promises->lock_token, promises->lock_deadline_ms - step->time_ms);
-        promises->lock_token = 0;
-    } else if (aims_at_lock(step)) {
-        PROMISE_SAW(world, DEFENDED);
+                     promises->lock_token, deadline_ms - step->time_ms);
+    } else if (step->after.keys[KEY_LOCK].created == promises->lock_token) {
+        return; // its owner has less time now
+    } else if ((step->branches.operations[0].flags & OPERATION_BREAKS_LOCK) != 0) {
+        PROMISE_SAW(world, BROKEN);
+    } else {
+        PROMISE_SAW(world, RELEASED);
     }
+    promises->lock_token = 0;
 }
 
 static void judge_lock(struct world *world, struct promise_step *step)
@@ -92,7 +98,6 @@ static void judge_lock(struct world *world, struct promise_step *step)
         !is_unchanged(step, KEY_LOCK)) {
         promises->lock_token = lock->created;
         promises->lock_ttl_ms = step->branches.operations[0].ttl_ms;
-        promises->lock_deadline_ms = step->time_ms + promises->lock_ttl_ms;
         PROMISE_SAW(world, GRANTED);
     }
     step->after.keys[KEY_LOCK].is_lock = promises->lock_token != 0;
@@ -107,6 +112,16 @@ static bool is_held(const struct picture *picture, enum shared_key key)
     const struct picture_key *own = &picture->keys[key];
     const struct picture_key *owner = &picture->keys[own->owner];
     return own->ttl_ms != 0 || own->lease != 0 || owner->ttl_ms != 0 || owner->lease != 0;
+}
+
+/* True if the key stays as it is, except that it lives longer. */
+static bool takes_touch_back(const struct promise_step *step, enum shared_key key)
+{
+    const struct picture_key *old = &step->before.keys[key];
+    const struct picture_key *now = &step->after.keys[key];
+    return now->created == old->created && now->value == old->value &&
+           now->owner == old->owner && now->lease == old->lease && old->ttl_ms != 0 &&
+           (now->ttl_ms == 0 || now->deadline_ms >= old->deadline_ms);
 }
 
 /* True if the key's owner is the one that it had then, or has come back from that time too. */
@@ -132,7 +147,7 @@ static void judge_undo(struct world *world, const struct promise_step *step)
         if (is_unchanged(step, key)) {
             continue;
         }
-        if (is_held(&step->before, key)) {
+        if (is_held(&step->before, key) && !takes_touch_back(step, key)) {
             PROMISE_FAIL(world, "I28-held", nullptr,
                          "the undo of call %u changes %s, which a TTL or a lease holds",
                          number, name_of(key));

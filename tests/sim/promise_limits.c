@@ -11,7 +11,8 @@
 #include <inttypes.h>
 
 enum {
-    RESERVE_START_BYTES = STORE_BYTES - STORE_BYTES / 16,
+    RESERVE_BYTES = STORE_BYTES / 16,
+    RESERVE_START_BYTES = STORE_BYTES - RESERVE_BYTES,
     OVERHEAD_BYTES = 256, // more than the store counts beside a key and its value
 };
 
@@ -56,7 +57,8 @@ void promise_limits_judge_step(struct world *world, const struct promise_step *s
         .slot = step->slot,
         .asked_bytes = steps[count - 1].asked_bytes +
                        (step->command != nullptr ? count_asked(step->command) : 0),
-        .data_bytes = kv_bytes(kv) - kv_idempotency_bytes(kv)};
+        .bytes = kv_bytes(kv)};
+    const uint64_t data_bytes = now.bytes - kv_idempotency_bytes(kv);
     const uint64_t team_bytes = count_team_bytes(kv);
     const uint64_t limit = promises_state_limit(world);
     if (step->call != nullptr) {
@@ -71,21 +73,23 @@ void promise_limits_judge_step(struct world *world, const struct promise_step *s
                          promise_number(world, step->call), team_bytes, TEAM_QUOTA_BYTES,
                          in_flight);
         }
+        if (steps[step->call->acked_steps].bytes <= RESERVE_START_BYTES) {
+            promises->overshoot_bytes +=
+                minus(now.bytes, larger(steps[count - 1].bytes, RESERVE_START_BYTES));
+        }
         if (limit != 0 &&
-            now.data_bytes > larger(promises->data_bytes_most, limit + in_flight)) {
+            data_bytes > larger(promises->data_bytes_most, limit + in_flight)) {
             PROMISE_FAIL(world, "I32-store", nullptr,
                          "call %u takes the store to %" PRIu64 " bytes, with a limit of "
                          "%" PRIu64 " and %" PRIu64 " in flight",
-                         promise_number(world, step->call), now.data_bytes, limit,
-                         in_flight);
+                         promise_number(world, step->call), data_bytes, limit, in_flight);
         }
     }
     promises->team_bytes_most = larger(promises->team_bytes_most, team_bytes);
-    promises->data_bytes_most = larger(promises->data_bytes_most, now.data_bytes);
-    promises->data_bytes_least =
-        kv_idempotency_bytes(kv) == 0
-            ? now.data_bytes
-            : smaller(promises->data_bytes_least, now.data_bytes);
+    promises->data_bytes_most = larger(promises->data_bytes_most, data_bytes);
+    promises->data_bytes_least = kv_idempotency_bytes(kv) == 0
+                                     ? data_bytes
+                                     : smaller(promises->data_bytes_least, data_bytes);
     buffer_append(&promises->usage, &now, sizeof now);
 }
 
@@ -119,7 +123,9 @@ static void judge_refusal(struct world *world,
     const uint64_t responses_most = larger(
         minus(RESERVE_START_BYTES, promises->data_bytes_least) / 2, STORE_BYTES / 32);
     const uint64_t needed = promises->data_bytes_most + count_open_bytes(world, call);
-    if (call->caller == ACTOR_MODEST) {
+    // A new leader does not count the writes that it inherits. In so small a store, they can fill the
+    // reserve (I32).
+    if (call->caller == ACTOR_MODEST && promises->overshoot_bytes < RESERVE_BYTES / 4) {
         PROMISE_FAIL(world, "I33-reserve", node,
                      "call %u is refused, although its team has at most one small key",
                      number);

@@ -92,12 +92,13 @@ struct picture { // of the witness's state
 };
 
 struct sent_value {
-    enum shared_key key; // that has had it
-    cs_slot old_slot;    // since which that key has another one; 0: it has this one
-    cs_slot erased_slot; // 0: it is not erased
-    uint64_t acked_us;   // when a client was told so; 0: none was
-    int32_t unlogged;    // commands that carry it, and are not in the chosen log
-    bool was_erased;     // even if an undo that had read it before has brought it back
+    enum shared_key key;   // that has had it
+    cs_slot old_slot;      // since which that key has another one; 0: it has this one
+    uint64_t old_revision; // likewise
+    cs_slot erased_slot;   // 0: it is not erased
+    uint64_t acked_us;     // when a client was told so; 0: none was
+    int32_t unlogged;      // commands that carry it, and are not in the chosen log
+    bool was_erased;       // even if an undo that had read it before has brought it back
     bool may_be_on_disk; // a client has sent it again, so it may follow its erasure there
 };
 
@@ -113,6 +114,7 @@ struct promise_call {
 
     uint64_t sent_us;
     cs_slot chosen;     // when it was sent
+    uint64_t mark;      // of etcd's compaction, likewise
     size_t acked_steps; // likewise: those that every client could know of
     cs_slot applied;    // by its node, when it arrived
     bool is_answered;
@@ -130,11 +132,11 @@ struct token_life {
     bool is_large; // its rights take a sixteenth of the table of users
 
     bool exists;
-    uint32_t parent;      // 0: none
-    uint64_t earliest_us; // by the true clock, it expires between these two
-    uint64_t latest_us;
-    uint64_t expires_ms; // as the state had it then; 0: never
-    uint64_t last_us;    // the latest end that it has ever had
+    uint32_t parent;       // 0: none
+    uint64_t end_us;       // when it expires, in the time of the world; or NEVER
+    uint64_t given_ttl_ms; // the last TTL that it got
+
+    uint64_t last_us; // the latest end that it has ever had
 };
 
 struct promise_step { // one command of the chosen log, or the expiries of a slot
@@ -151,7 +153,7 @@ struct promise_step { // one command of the chosen log, or the expiries of a slo
 struct usage_step {
     cs_slot slot;
     uint64_t asked_bytes; // the sum of all that the commands so far could add
-    uint64_t data_bytes;  // of the store, without stored responses
+    uint64_t bytes;       // of the store
 };
 
 struct promises {
@@ -183,12 +185,13 @@ struct promises {
 
     uint64_t lock_token; // 0: nobody holds the lock
     uint64_t lock_ttl_ms;
-    uint64_t lock_deadline_ms;
 
     struct cs_buffer usage; // struct usage_step
     size_t acked_steps;
     uint64_t team_bytes_most;
-    uint64_t data_bytes_most;
+    uint64_t data_bytes_most; // without stored responses
+    uint64_t
+        overshoot_bytes; // added to the reserve by writes that were sent before it began
     uint64_t data_bytes_least; // since the first response was stored
     uint64_t end_us;           // when the seed was first ready to end; 0: not yet
 };

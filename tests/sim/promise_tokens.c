@@ -2,7 +2,7 @@
  * promise_tokens.c - declares tokens, and judges their lifetimes by the true clock (I34).
  *
  * All declarations of one secret are equal, except that later ones may leave out its TTL and quota.
- * So only token_set and a new secret may change when a token ends.
+ * So a token gets another end only by token_set, or by a declaration that takes that change back.
  */
 #include "sim/promise_state.h"
 
@@ -21,8 +21,9 @@ enum {
     CROWD_FIRST = ACTORS,
     CROWD_END = CROWD_FIRST + 2 * CROWD_TEAMS,
     LARGE_GRANTS = 31,
-    LARGE_PREFIX_BYTES = 1000,
+    LARGE_PREFIX_BYTES = 990,
     SLACK_MS = 1000, // clocks that differ by no more are both right
+    REPORTED_SLACK_MS = 10000,
 };
 
 #define DAY_MS ((uint64_t)24 * 3600 * 1000)
@@ -204,45 +205,80 @@ void promise_tokens_draw(struct world *world)
 
 /* ---- the log ---- */
 
+/* A node with a wrong clock knows the time only from reports, which faults delay by seconds. */
+static uint64_t slack_us(const struct world *world, const struct promise_call *call)
+{
+    const bool is_wrong =
+        call != nullptr && (world->promises->wrong_clocks >> call->node & 1) != 0;
+    return (is_wrong ? REPORTED_SLACK_MS : SLACK_MS) * MS;
+}
+
+static uint64_t end_of(const struct user *user)
+{
+    return user->expires_ms == 0 ? NEVER : minus(user->expires_ms * MS, WALL_US);
+}
+
+static bool
+had_expired(const struct world *world, const struct promise_call *call, uint64_t end_us)
+{
+    return end_us < minus(call->sent_us, slack_us(world, call));
+}
+
+static bool may_have_expired(const struct world *world,
+                             const struct promise_call *call,
+                             const struct token_life *secret)
+{
+    const uint64_t now_us = world->now_us + slack_us(world, call);
+    return secret->end_us <= now_us ||
+           (secret->parent != 0 &&
+            world->promises->secrets[secret->parent].end_us <= now_us);
+}
+
+/* The TTL counts from some moment between the call and now. */
 static void begin_life(struct world *world,
                        const struct promise_call *call,
                        const struct user *user,
                        struct token_life *secret)
 {
-    const bool is_child = strchr(secret->name, '/') != nullptr;
-    const uint64_t ttl_us = (call->ttl_ms == 0 && is_child ? DAY_MS : call->ttl_ms) * MS;
-    secret->earliest_us =
-        ttl_us != 0 ? minus(call->sent_us + ttl_us, SLACK_MS * MS) : NEVER;
-    secret->latest_us = ttl_us != 0 ? world->now_us + ttl_us + SLACK_MS * MS : NEVER;
-    secret->last_us = larger(secret->last_us, secret->latest_us);
-    secret->expires_ms = user->expires_ms;
-    const uint64_t expires_us =
-        user->expires_ms == 0 ? NEVER : minus(user->expires_ms * MS, WALL_US);
-    if (expires_us < secret->earliest_us || expires_us > secret->latest_us) {
+    const uint64_t ttl_ms =
+        call->ttl_ms == 0 && secret->parent != 0 ? DAY_MS : call->ttl_ms;
+    const uint64_t start_us = user->expires_ms * MS - ttl_ms * MS;
+    secret->given_ttl_ms = ttl_ms;
+    secret->end_us = end_of(user);
+    secret->last_us = larger(secret->last_us, secret->end_us);
+    if (ttl_ms == 0 ? user->expires_ms != 0
+                    : start_us + slack_us(world, call) < WALL_US + call->sent_us ||
+                          start_us > WALL_US + world->now_us + slack_us(world, call)) {
         PROMISE_FAIL(world, "I34-expiry", nullptr,
-                     "the token %s expires at %" PRIu64 " us, not between %" PRIu64
-                     " and %" PRIu64,
-                     secret->name, expires_us, secret->earliest_us, secret->latest_us);
+                     "call %u gives the token %s a TTL of %" PRIu64
+                     " ms that starts at %" PRId64 " ms",
+                     promise_number(world, call), secret->name, ttl_ms,
+                     (int64_t)(start_us - WALL_US) / 1000);
     }
 }
 
-static bool may_have_expired(const struct world *world, const struct token_life *secret)
+/* True if the declaration of this secret names another TTL for a token that may have time left. */
+static bool changes_ttl(const struct world *world,
+                        const struct promise_step *step,
+                        const struct token_life *former)
 {
-    return secret->earliest_us <= world->now_us ||
-           (secret->parent != 0 &&
-            world->promises->secrets[secret->parent].earliest_us <= world->now_us);
+    return step->call->ttl_ms != 0 && step->call->ttl_ms != former->given_ttl_ms &&
+           !had_expired(world, step->call, former->end_us);
 }
 
-/* True if the command removes the token or its parent, or gives one of them another secret. */
-static bool
-revokes(const struct world *world, const struct promise_step *step, uint32_t index)
+/* True if the command removes or replaces the token or its parent. */
+static bool revokes(const struct world *world,
+                    const struct promise_step *step,
+                    const struct token_life *former,
+                    uint32_t index)
 {
     const struct token_life *secrets = world->promises->secrets;
     const struct operation *op = step->branches.operations;
     for (uint32_t i = index; step->command != nullptr && i != 0; i = secrets[i].parent) {
         if (view_is_text(op->key, secrets[i].name) &&
             (op->number == OP_TOKEN_RM ||
-             (op->number == OP_TOKEN_ADD && step->call->secret != i))) {
+             (op->number == OP_TOKEN_ADD &&
+              (step->call->secret != i || changes_ttl(world, step, former))))) {
             return true;
         }
     }
@@ -252,25 +288,49 @@ revokes(const struct world *world, const struct promise_step *step, uint32_t ind
 static void judge_terms(struct world *world, uint32_t index, const struct user *user)
 {
     const struct token_life *secret = &world->promises->secrets[index];
-    if (user->expires_ms != secret->expires_ms) {
-        PROMISE_FAIL(world, "I34-declared", nullptr,
-                     "an equal declaration changes when the token %s expires",
-                     secret->name);
+    if (end_of(user) != secret->end_us) {
+        PROMISE_FAIL(
+            world, "I34-declared", nullptr,
+            "a declaration that names no other TTL changes when the token %s expires",
+            secret->name);
     } else if (user->quota_bytes != secret->quota_bytes) {
         PROMISE_FAIL(world, "I34-terms", nullptr, "the token %s has lost its quota",
                      secret->name);
     }
 }
 
-static void
-judge_secret(struct world *world, const struct promise_step *step, uint32_t index)
+/* A new secret that names no TTL keeps the end of the former one, unless a child's name is free. */
+static void judge_new_secret(struct world *world,
+                             const struct promise_call *call,
+                             const struct user *user,
+                             const struct token_life *former,
+                             struct token_life *secret)
+{
+    const bool is_free = !former->exists ||
+                         (former->parent != 0 && may_have_expired(world, call, former) &&
+                          end_of(user) != former->end_us);
+    secret->parent = find_secret(world->promises, user_parent_name(user->name));
+    if (call->ttl_ms != 0 || is_free) {
+        begin_life(world, call, user, secret);
+        return;
+    }
+    secret->end_us = former->end_us;
+    secret->last_us = larger(secret->last_us, former->end_us);
+    secret->given_ttl_ms = former->given_ttl_ms;
+}
+
+/* `former` had the name that the command names. */
+static void judge_secret(struct world *world,
+                         const struct promise_step *step,
+                         const struct token_life *former,
+                         uint32_t index)
 {
     struct promises *promises = world->promises;
     struct token_life *secret = &promises->secrets[index];
     const struct token_digests digests = promise_tokens_digests(index);
     const struct user *user = kv_user_by_hash(promises->witness, digests.hash);
-    if (user == nullptr && secret->exists && !revokes(world, step, index)) {
-        if (!may_have_expired(world, secret)) {
+    if (user == nullptr && secret->exists && !revokes(world, step, former, index)) {
+        if (!may_have_expired(world, step->call, secret)) {
             PROMISE_FAIL(world, "I34-deleted", nullptr,
                          "the token %s is deleted, although it has time left",
                          secret->name);
@@ -278,16 +338,16 @@ judge_secret(struct world *world, const struct promise_step *step, uint32_t inde
         world->stats->promises[PROMISE_SAW_CROWDED] += secret->is_large;
     }
     if (user != nullptr && !secret->exists) {
-        secret->parent = find_secret(promises, user_parent_name(user->name));
-        begin_life(world, step->call, user, secret);
+        judge_new_secret(world, step->call, user, former, secret);
     } else if (user != nullptr && step->call != nullptr &&
                view_is_text(step->command->op.key, secret->name)) {
-        if (step->command->op.number == OP_TOKEN_SET &&
-            step->response->result.status == CS_UPDATED) {
+        if (step->response->result.status == CS_UPDATED &&
+            (step->command->op.number == OP_TOKEN_SET ||
+             changes_ttl(world, step, former))) {
             begin_life(world, step->call, user, secret);
         }
         world->stats->promises[PROMISE_SAW_REDECLARED] +=
-            step->call->secret == index && secret->latest_us < step->call->sent_us;
+            step->call->secret == index && had_expired(world, step->call, secret->end_us);
     }
     secret->exists = user != nullptr;
     if (user != nullptr) {
@@ -304,7 +364,8 @@ static void judge_full_table(struct world *world, const struct promise_call *cal
          user != nullptr; user = kv_user_after(promises->witness, user->name)) {
         const struct token_life *secret =
             &promises->secrets[find_secret(promises, user->name)];
-        const bool is_dead = secret->parent != 0 && secret->latest_us < call->sent_us;
+        const bool is_dead =
+            secret->parent != 0 && had_expired(world, call, secret->end_us);
         bytes += is_dead ? 0 : users_count_text_bytes(user);
     }
     if (bytes + 1024 < LIMIT_USERS_TEXT_BYTES) {
@@ -323,8 +384,11 @@ void promise_tokens_judge_step(struct world *world, const struct promise_step *s
         return;
     }
     promises->user_removals = kv_user_removals(promises->witness);
+    const struct token_life former =
+        promises
+            ->secrets[operation != 0 ? find_secret(promises, step->command->op.key) : 0];
     for (uint32_t i = ACTOR_READER; i < promises->secret_count; i++) {
-        judge_secret(world, step, i);
+        judge_secret(world, step, &former, i);
     }
     if (operation == OP_TOKEN_ADD && step->response->result.status == CS_TOO_MANY) {
         judge_full_table(world, step->call);
@@ -344,9 +408,9 @@ void promise_tokens_judge_response(struct world *world,
         op_changes_users(call->request.command.op.number) &&
         promises->clock_errors_us[node->index] != 0;
     if (call->caller < ACTORS ||
-        (secret->last_us >= call->sent_us &&
+        (!had_expired(world, call, secret->last_us) &&
          (secret->parent == 0 ||
-          promises->secrets[secret->parent].last_us >= call->sent_us))) {
+          !had_expired(world, call, promises->secrets[secret->parent].last_us)))) {
         return;
     }
     if (response_is_result(response->result.status)) {

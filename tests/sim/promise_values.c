@@ -2,7 +2,7 @@
  * promise_values.c - judges erasures (I30) and replays (I31).
  *
  * Each value begins with a mark that is its own, so a search of any bytes finds it, whatever their
- * format. An undo that has read a value before its erasure may write it again; it then counts as new.
+ * format. An undo that has read a value before its erasure may write it again, as a new one.
  */
 #include "sim/promise_state.h"
 
@@ -64,6 +64,11 @@ void promise_values_note_sent(struct world *world, const struct promise_call *ca
 
 /* ---- the log ---- */
 
+static bool is_erasure(uint32_t operation)
+{
+    return operation == OP_ERASE || operation == OP_DEFRAGMENT;
+}
+
 static void judge_snapshot(struct world *world)
 {
     struct cs_buffer records = {};
@@ -80,12 +85,22 @@ static void judge_snapshot(struct world *world)
     buffer_fini(&records);
 }
 
+/* `erase` takes the old values of a key; a defragmentation all that ended up to the mark. */
+static bool
+erases(const struct operation *op, uint64_t mark, const struct sent_value *value)
+{
+    return value->old_slot != 0 &&
+           (op->number == OP_ERASE
+                ? value->key == promise_find_key(op->key)
+                : op->number == OP_DEFRAGMENT && value->old_revision <= mark);
+}
+
 static void note_erasure(struct world *world, const struct promise_step *step)
 {
-    const enum shared_key key = promise_find_key(step->command->op.key);
+    const uint64_t mark = kv_compaction_mark(world->promises->witness);
     for (uint32_t i = 1; i < world->promises->next_call; i++) {
         struct sent_value *value = &world->promises->calls[i].value;
-        if (value->key == key && value->old_slot != 0 && value->erased_slot == 0) {
+        if (erases(&step->command->op, mark, value) && value->erased_slot == 0) {
             value->erased_slot = step->slot;
             value->was_erased = true;
             value->may_be_on_disk = value->unlogged > 0;
@@ -136,6 +151,7 @@ void promise_values_judge_step(struct world *world, const struct promise_step *s
         const uint32_t now = step->after.keys[key].value;
         if (old != now && old != 0) {
             calls[old].value.old_slot = step->slot;
+            calls[old].value.old_revision = step->after.revision;
         }
         if (old != now && now != 0) {
             struct sent_value *value = &calls[now].value;
@@ -151,7 +167,7 @@ void promise_values_judge_step(struct world *world, const struct promise_step *s
         value->unlogged--;
     }
     note_execution(world, step);
-    if (step->command->op.number == OP_ERASE && step->response->result.status == CS_OK) {
+    if (is_erasure(step->command->op.number) && step->response->result.status == CS_OK) {
         note_erasure(world, step);
     }
 }
@@ -220,16 +236,15 @@ void promise_values_judge_response(struct world *world,
     judge_bytes(world, node, call, response->detail);
     judge_replay(world, node, call, response);
     if (response->result.status != CS_OK ||
-        (op->number != OP_ERASE && op->number != OP_SNAPSHOT)) {
+        (!is_erasure(op->number) && op->number != OP_SNAPSHOT)) {
         return;
     }
     bool follows_erasure = false;
     for (uint32_t i = 1; i < world->promises->next_call; i++) {
         struct sent_value *value = &world->promises->calls[i].value;
         follows_erasure = follows_erasure || must_lack(node, call, value);
-        if (op->number == OP_ERASE && value->key == promise_find_key(op->key) &&
-            value->erased_slot != 0 && value->old_slot <= call->chosen &&
-            value->acked_us == 0) {
+        if (erases(op, call->mark, value) && value->erased_slot != 0 &&
+            value->old_slot <= call->chosen && value->acked_us == 0) {
             value->acked_us = world->now_us;
         }
     }

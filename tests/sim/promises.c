@@ -90,6 +90,18 @@ static void adapt_swarm(struct world *world)
     }
 }
 
+/* A node that has lost its disk has no vote for a while. Two of five may then be a majority. */
+static uint32_t count_minority(const struct swarm *swarm)
+{
+    const uint32_t minority = (swarm->node_count - 1) / 2;
+    for (uint32_t kind = FAULT_WIPE; kind < FAULT_KINDS; kind++) {
+        if (swarm->fault_weight[kind] != 0) {
+            return minority > 0;
+        }
+    }
+    return minority;
+}
+
 static void draw_world(struct world *world)
 {
     static const enum hog HOGS[] = {HOG_NONE,   HOG_NONE,      HOG_NONE,    HOG_KEYS,
@@ -105,7 +117,8 @@ static void draw_world(struct world *world)
     promises->weights[SCENE_ERASE] = (uint32_t)promise_draw(world, 2);
     promises->weights[SCENE_HOG] = promises->hog != HOG_NONE ? 10 : 0;
     promises->weights[SCENE_QUOTA] *= promises->hog != HOG_LEASES; // it lacks that team
-    const uint32_t wrong_count = promise_one_in(world, 3) ? 0 : (node_count - 1) / 2;
+    const uint32_t wrong_count =
+        promise_one_in(world, 3) ? 0 : count_minority(&world->swarm);
     for (uint32_t i = 0; i < wrong_count; i++) {
         promises->wrong_clocks |= 1u << promise_draw(world, node_count);
     }
@@ -225,6 +238,7 @@ static void send_call(struct world *world, uint32_t number)
                                     .index = PROMISE_FIRST_CLIENT + number};
     call->sent_us = world->now_us;
     call->chosen = promises->applied;
+    call->mark = kv_compaction_mark(promises->witness);
     call->acked_steps = promises->acked_steps;
     call->is_answered = !node_push(world, &world->nodes[call->node], &item);
     if (!call->is_answered) {
