@@ -86,6 +86,25 @@ static void a_token_lasts_as_long_as_it_is_used(void **state)
     get_at(secure.leader, pg, CS_UNAUTHORIZED);
 }
 
+static uint64_t wall_us_a_day_ahead(void)
+{
+    return (secure.nodes->now_ms + UINT64_C(24) * 3600 * 1000) * 1000;
+}
+
+static void a_wrong_clock_neither_ends_nor_prolongs_a_login(void **)
+{
+    const struct caller earlier = accounts_log_in("pg", "pg");
+    nodes_run(secure.nodes, 500);
+    struct service *service = secure.nodes->node[secure.leader].service;
+    service->responder.callbacks.wall_us = wall_us_a_day_ahead;
+    get_at(secure.leader, earlier, CS_NOT_FOUND);
+    uint8_t token[LOGIN_BYTES];
+    login_tokens_sign(&service->callers.logins, login_claim_of(earlier.credential),
+                      token);
+    assert_true(load_u64(token + LOGIN_CLAIM_BYTES - 8) <=
+                secure.nodes->now_ms + LOGIN_VALID_MS + 1000);
+}
+
 static void the_first_login_after_a_restore_draws_a_new_key(void **state)
 {
     (void)state;
@@ -249,6 +268,7 @@ int main(void)
         ACCOUNTS_TEST(a_flood_is_bounded_and_lets_a_right_login_through),
         ACCOUNTS_TEST(a_known_password_cannot_be_guessed_faster),
         ACCOUNTS_TEST(cancelling_allows_no_more_guesses),
+        ACCOUNTS_TEST(a_wrong_clock_neither_ends_nor_prolongs_a_login),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

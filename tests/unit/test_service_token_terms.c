@@ -200,7 +200,7 @@ static void wrong_clocks_on_all_nodes_refuse_a_token_and_destroy_nothing(void **
 {
     (void)state;
     const uint64_t right_ms = start_ms;
-    set_time(0);
+    set_time(HOUR_MS);
     expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
     set_time(2 * right_ms);
     expect("pay/ci", OP_WHOAMI, "", CS_UNAUTHORIZED);
@@ -271,6 +271,7 @@ static void a_declaration_keeps_the_terms_that_it_does_not_name(void **)
 static void
 expect_at(uint32_t seat, struct request request, enum cs_status status, const char *text)
 {
+    request.timeout_ms = 2 * PEER_REPORTS_EVERY_MS; // it may wait for the peers' clocks
     secure_await(secure_send(seat, request), status, text);
 }
 
@@ -282,7 +283,11 @@ static struct request whoami(const char *name)
 static void a_clock_that_jumps_ahead_deletes_and_prolongs_nothing(void **)
 {
     const uint32_t seat = secure.follower;
+    uint64_t tickets[9];
+    hold_requests(tickets);
     errors_ms[seat] = YEAR_MS;
+    nodes_run(secure.nodes, 1);
+    assert_held(tickets);
     for (int round = 0; round < 2; round++) { // before the others notice it, and after
         expect_at(seat, with_new_secret("pay", "pay/ci", "{}"), CS_PRECONDITION,
                   "exists");
@@ -298,8 +303,8 @@ static void a_clock_that_is_behind_accepts_no_expired_token(void **)
 {
     const uint32_t seat = secure.follower;
     uint64_t tickets[9];
-    errors_ms[seat] = -HOUR_MS;
     hold_requests(tickets);
+    errors_ms[seat] = -HOUR_MS;
     set("root", "pay", "{'ttl_ms':400}", CS_UPDATED);
     nodes_run(secure.nodes, 450);
     assert_ended(tickets, CS_UNAUTHORIZED);
@@ -372,6 +377,13 @@ static void reports_that_arrive_late_prolong_no_token(void **)
         majority_clock_note(&service_of(seat)->callers.clock, peer, start_ms - HOUR_MS);
     }
     expect_at(seat, whoami("web"), CS_TIMED_OUT, "what time");
+}
+
+/* Its monotonic clock has stood still meanwhile, so the peers' reports seem recent. */
+static void a_machine_that_was_paused_accepts_no_expired_token(void **)
+{
+    start_ms += DAY_MS;
+    expect_at(secure.follower, whoami("pay/ci"), CS_UNAUTHORIZED, "has expired");
 }
 
 /* Its machine was paused: only its wall clock has advanced. */
@@ -682,6 +694,7 @@ int main(void)
         TERMS_TEST(a_node_that_has_just_started_waits_for_the_clocks),
         TERMS_TEST(two_clocks_that_disagree_start_no_ttl_but_revoke),
         TERMS_TEST(reports_that_arrive_late_prolong_no_token),
+        TERMS_TEST(a_machine_that_was_paused_accepts_no_expired_token),
         TERMS_TEST(a_node_that_is_cut_off_also_heeds_its_own_clock),
         TERMS_TEST(a_throttle_of_the_parent_holds_for_its_children),
         TERMS_TEST(a_child_gets_no_more_than_its_parent_has),

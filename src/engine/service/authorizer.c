@@ -193,18 +193,19 @@ bool authorizer_judge(const struct authorizer *authorizer,
 {
     struct identity identity;
     bool has_passed = barrier_has_passed(authorizer->barrier, copy->barrier_id);
+    const bool is_undated =
+        callers_is_undated(authorizer->callers, &copy->request.caller);
     *out_status = CS_OK;
     if (!is_for_accounts(copy)) {
         if (callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL) {
             return true;
         }
-        const bool is_undated =
-            callers_is_undated(authorizer->callers, &copy->request.caller);
         *out_status = has_passed && !is_undated ? CS_UNAUTHORIZED : CS_TIMED_OUT;
     }
-    // After a start, the barrier may pass just before the peers report their clocks.
-    const bool awaits_time = authorizer->settings->security != SERVICE_OPEN &&
-                             !majority_clock_read(&authorizer->callers->clock).is_known;
+    // After a start or a step of the clock, the barrier may pass before the peers report theirs.
+    const bool awaits_time =
+        (is_undated || op_changes_users(copy->request.command.op.number)) &&
+        !majority_clock_read(&authorizer->callers->clock).is_known;
     return (has_passed && !awaits_time) || !can_decide(authorizer->replica);
 }
 

@@ -65,5 +65,7 @@ void fake_bcrypt_attach(struct nodes *nodes, uint64_t job_ms)
         callbacks->start_password = start_password;
         callbacks->draw = draw;
         callbacks->wall_us = wall_us;
+        nodes->node[seat].service->peer_reports.wall_us = wall_us;
+        nodes->node[seat].service->peer_reports.told = 0; // the peers lack that clock
     }
 }

@@ -27,11 +27,15 @@ static bool has_expired(const struct callers *callers, const struct user *user)
     if (user_expires_ms(user) == 0) {
         return false;
     }
-    const struct majority_time now = majority_clock_read(&callers->clock);
-    // A node that waits for its cluster serves only its status, which says why it waits.
-    return (!now.is_known && !replica_awaits_cluster(callers->replica)) ||
-           user_has_expired(user, now.latest_ms) ||
-           now.latest_ms + CLOCK_BEHIND_MS < user->created_ms;
+    const uint64_t now_ms = callers_wall_ms(callers);
+    return user_has_expired(user, now_ms) || now_ms + CLOCK_BEHIND_MS < user->created_ms;
+}
+
+/* A node that waits for its cluster serves only its status, which says why it waits. */
+static bool awaits_time(const struct callers *callers, const struct user *user)
+{
+    return user_expires_ms(user) != 0 && !majority_clock_read(&callers->clock).is_known &&
+           !replica_awaits_cluster(callers->replica);
 }
 
 void callers_note_use(struct callers *callers, const struct user *user)
@@ -158,9 +162,10 @@ static const struct user *find_token_user(const struct callers *callers,
 
 static const char *find_lapse(const struct callers *callers, const struct user *user)
 {
-    return user_is_suspended(user)      ? USER_SUSPENDED
-           : has_expired(callers, user) ? USER_EXPIRED
-                                        : NULL;
+    if (user_is_suspended(user)) {
+        return USER_SUSPENDED;
+    }
+    return has_expired(callers, user) || awaits_time(callers, user) ? USER_EXPIRED : NULL;
 }
 
 const char *callers_find_lapse(const struct callers *callers, const struct caller *caller)
@@ -174,7 +179,8 @@ const char *callers_find_lapse(const struct callers *callers, const struct calle
 bool callers_is_undated(const struct callers *callers, const struct caller *caller)
 {
     const struct user *user = find_token_user(callers, caller);
-    if (user == nullptr || user_is_suspended(user) || !has_expired(callers, user)) {
+    if (user == nullptr || user_is_suspended(user) ||
+        find_lapse(callers, user) == nullptr) {
         return false;
     }
     const struct majority_time now = majority_clock_read(&callers->clock);

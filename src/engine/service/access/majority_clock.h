@@ -17,6 +17,7 @@ enum { MAJORITY_CLOCK_SLACK_MS = 1000 }; // clocks that differ by no more agree
 struct peer_clock {      // all zero: the peer has not reported
     uint64_t wall_ms;    // in its last report
     uint64_t arrival_ms; // of that report
+    uint64_t own_ms;     // this node's wall clock at that moment
     uint64_t delay_ms;   // by which that report may have been late
     uint64_t doubt_ms;   // the arrival of the first report that may have been late
 };
@@ -30,8 +31,9 @@ struct majority_clock { // the owner sets the first two fields, and zeroes the r
 struct majority_time { // if most voters' clocks are right, the time lies in this range
     uint64_t earliest_ms;
     uint64_t latest_ms;
-    bool
-        is_known; // false: no majority has reported, so both are the node's own clock
+    // False: no majority has reported since this node's start, or since its clock has stepped. The
+    // range is then only a guess.
+    bool is_known;
 };
 
 /* Takes the wall clock in a peer's report. */
