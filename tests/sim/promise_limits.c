@@ -1,5 +1,5 @@
 /*
- * promise_limits.c - judges quotas and the store's limit (I32), and refusals for lack of room (I33).
+ * promise_limits.c - judges quotas and the store's limit (I32), and refusals for space (I33).
  *
  * The writes in flight beside a write are those that the log has between the last one that was
  * acknowledged when it was sent, and itself.
@@ -123,8 +123,8 @@ static void judge_refusal(struct world *world,
     const uint64_t responses_most = larger(
         minus(RESERVE_START_BYTES, promises->data_bytes_least) / 2, STORE_BYTES / 32);
     const uint64_t needed = promises->data_bytes_most + count_open_bytes(world, call);
-    // A new leader does not count the writes that it inherits. In so small a store, they can fill the
-    // reserve (I32).
+    // A new leader does not count the writes that it inherits. In so small a store, they can
+    // fill the reserve (I32).
     if (call->caller == ACTOR_MODEST && promises->overshoot_bytes < RESERVE_BYTES / 4) {
         PROMISE_FAIL(world, "I33-reserve", node,
                      "call %u is refused, although its team has at most one small key",
