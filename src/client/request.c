@@ -254,13 +254,19 @@ bool request_is_in_session(const struct consens_request *request)
            command_fits_session(&request->base.command);
 }
 
-/* A renewal is idempotent without one. With one, a txn that only reads would enter the log. */
+/*
+ * A touch is idempotent without one, unless it compares the revision that its TTL may change. With
+ * one, a txn that only reads would enter the log.
+ */
 bool request_needs_once(const struct consens_request *request)
 {
+    const struct command *command = &request->base.command;
+    const bool is_idempotent =
+        op_effect(request_op(request)) == EFFECT_RENEWS &&
+        (command->op.ttl_ms == 0 || command->condition != COMMAND_IF_REVISION);
     return request_is_write(request) && op_takes(request_op(request), TAKES_GUARD) &&
-           op_effect(request_op(request)) != EFFECT_RENEWS &&
-           request->delivery == CONSENS_EXACTLY_ONCE && !request_is_in_session(request) &&
-           request->base.command.once.bytes == 0;
+           !is_idempotent && request->delivery == CONSENS_EXACTLY_ONCE &&
+           !request_is_in_session(request) && command->once.bytes == 0;
 }
 
 bool request_is_repeatable(const struct consens_request *request)

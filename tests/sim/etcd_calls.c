@@ -96,7 +96,7 @@ static struct operation draw_read(struct world *world)
 
 static struct operation draw_put(struct world *world)
 {
-    static const uint64_t FLAGS[] = {OPERATION_KEEPS, OPERATION_KEEPS_VALUE,
+    static const uint16_t FLAGS[] = {OPERATION_KEEPS, OPERATION_KEEPS_VALUE,
                                      OPERATION_MUST_EXIST};
     struct operation put = {.number = OP_PUT, .key = draw_key(world, FIRST_KEY)};
     put.value = draw_value(world);

@@ -4,7 +4,7 @@
 #include "protocol/wire/branches.h"
 #include "protocol/wire/client_response.h"
 
-uint64_t forms_flags(bool keeps_life_and_owner)
+uint16_t forms_flags(bool keeps_life_and_owner)
 {
     return keeps_life_and_owner ? OPERATION_KEEPS : 0;
 }

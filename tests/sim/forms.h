@@ -23,7 +23,7 @@ void forms_pack_seat(struct cs_buffer *out,
                      const struct command *command,
                      struct cs_view prefix);
 /* The flags of a command. */
-uint64_t forms_flags(bool keeps_life_and_owner);
+uint16_t forms_flags(bool keeps_life_and_owner);
 
 /*
  * The oldest revision to watch from, or to read at. engine/kv/history/history.h has another struct

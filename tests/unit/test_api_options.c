@@ -57,7 +57,8 @@ static void a_step_takes_only_the_options_of_its_operation(void **state)
                          id == OPTION_TTL || id == OPTION_OWNER || id == OPTION_KEEP ||
                              id == OPTION_PREV || id == OPTION_PREV_ITEM ||
                              id == OPTION_KEEP_VALUE || id == OPTION_MUST_EXIST ||
-                             id == OPTION_LEASE || id == OPTION_TTL_LEFT);
+                             id == OPTION_LEASE || id == OPTION_TTL_LEFT ||
+                             id == OPTION_PLANNED_AT);
         assert_int_equal(option_applies_to_step(id, OP_CLEAR),
                          id == OPTION_END || id == OPTION_PREV_ITEM ||
                              id == OPTION_PARTIAL || id == OPTION_ALL);

@@ -247,6 +247,17 @@ static void reads_and_ranges_arrive_and_only_writes_get_a_key(void **state)
     assert_true(request_needs_once(sent));
 }
 
+static void a_touch_needs_a_key_only_if_it_may_fail_its_own_condition(void **state)
+{
+    (void)state;
+    consens_request_t *touch = consens_request_touch("k", 1);
+    consens_request_set_ttl(touch, 500);
+    assert_false(request_needs_once(touch));
+    touch->base.command.condition = COMMAND_IF_REVISION;
+    assert_true(request_needs_once(touch));
+    consens_request_destroy(&touch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +265,7 @@ int main(void)
         cmocka_unit_test(operations_arrive_with_their_options),
         cmocka_unit_test(else_has_operations_or_another_txn),
         cmocka_unit_test(reads_and_ranges_arrive_and_only_writes_get_a_key),
+        cmocka_unit_test(a_touch_needs_a_key_only_if_it_may_fail_its_own_condition),
         cmocka_unit_test(what_is_no_part_of_a_txn_is_refused),
         cmocka_unit_test(options_of_the_whole_are_refused_in_a_part),
         cmocka_unit_test(a_txn_has_a_size),

@@ -267,7 +267,8 @@ static void a_shared_lease_serves_those_who_may_write_its_keys(void **state)
     const uint64_t ann = add_user("ann", false);
     const uint64_t bob = add_user("bob", false);
     const struct operation renewal = op(OP_LEASE_RENEW, "", 1);
-    kv_import_lease(kv, &(struct kv_lease){1, KV_LEASE_SHARED, 500, now_ms + 500, NULL});
+    kv_import_lease(kv,
+                    &(struct kv_lease){1, KV_LEASE_SHARED, 500, now_ms + 500, 0, NULL});
     caller = bob;
     expect(renewal, CS_OK);
     caller = ann;

@@ -149,7 +149,7 @@ static void describe(const struct undo_page *page)
 {
     static const char *const WORDS[UNDO_ACTIONS] = {
         "create",   "update", "delete", "changed",     "expired", "no_owner",
-        "no_lease", "owning", "erased", "old_release", "lock"};
+        "no_lease", "owning", "erased", "old_release", "lock",    "temporary"};
     struct undo_change change;
     for (struct cs_view rest = page->changes; undo_change_take(&rest, &change);) {
         text_format(&seen.text, "%s%s %.*s", seen.text.bytes > 0 ? ", " : "",
@@ -249,8 +249,8 @@ static void a_key_that_its_holder_kept_renewing_has_not_expired(void **state)
     now_ms = 600;
     assert_string_equal(
         run((struct undo_query){.since = good, .until = last, .is_confirmed = true}),
-        "update a, create b, expired c"); // c has another holder now
-    assert_int_equal(item_of("a").deadline_ms, 900);
+        "temporary a, create b, temporary c");
+    assert_int_equal(item_of("b").deadline_ms, 600 + 499);
 }
 
 static void a_lock_does_not_return_without_its_holder(void **state)
@@ -260,9 +260,33 @@ static void a_lock_does_not_return_without_its_holder(void **state)
            "'l'}], ['put', 's.holders/7', '', {'ttl_ms': 500}], "
            "['put', 's/.consens-lock/7', '', {'owner': 's.holders/7'}]");
     commit("['put', 't', '', {'ttl_ms': 500}], ['put', 't/.consens-lock', '']");
-    assert_string_equal(undo(clear("")),
-                        "lock l, no_owner l/.consens-lock, lock s.holders/7, "
-                        "no_owner s/.consens-lock/7, create t, create t/.consens-lock");
+    const uint64_t end =
+        txn_rig_apply(
+            kv,
+            "{'if': [['created', 'l', '=', 1], ['created', 's.holders/7', '=', 1]], "
+            "'then': [['delete', 'l'], ['delete', 's.holders/7'], ['clear', 't']]}",
+            "")
+            .revision;
+    assert_string_equal(run((struct undo_query){.range.key = view_of_text("s.holders/"),
+                                                .since = end - 1}),
+                        "lock s.holders/7");
+    assert_string_equal(undo(end),
+                        "lock l, lock l/.consens-lock, lock s.holders/7, "
+                        "lock s/.consens-lock/7, create t, create t/.consens-lock");
+}
+
+static void a_touch_is_taken_back_before_and_after_its_ttl_ends(void **state)
+{
+    (void)state;
+    const uint64_t good = commit(
+        "['put', 'a', '1'], ['put', 'b', '1'], ['put', 'c', '1', {'ttl_ms': 9000}]");
+    commit("['touch', 'a', {'ttl_ms': 100}], ['touch', 'b', {'ttl_ms': 500}], "
+           "['touch', 'c', {'ttl_ms': 500}]");
+    kv_expire(kv, now_ms = 200);
+    assert_string_equal(run((struct undo_query){.since = good, .is_confirmed = true}),
+                        "create a, update b, update c");
+    assert_int_equal(item_of("b").ttl_ms, 0);
+    assert_int_equal(item_of("c").ttl_ms, 9000);
 }
 
 static void below_its_level_an_undo_skips_keys_with_a_ttl(void **state)
@@ -309,6 +333,16 @@ static void an_owner_returns_before_its_keys_across_pages(void **state)
     assert_int_equal(kv_item_count(kv), 2501);
     assert_int_equal(seen.txn_count, 3);
     assert_true(view_is_text(item_of("k002499").owner, "z"));
+}
+
+static void a_key_does_not_return_to_a_successor_of_its_owner(void **state)
+{
+    (void)state;
+    commit("['put', 'leader', '', {'ttl_ms': 1000}], "
+           "['put', 'url', 'A', {'owner': 'leader'}]");
+    const uint64_t end = commit("['delete', 'leader']");
+    commit("['put', 'leader', '', {'ttl_ms': 1000}]");
+    assert_string_equal(undo(end), "no_owner url");
 }
 
 static void an_owner_is_deleted_only_with_keys_that_go_anyway(void **state)
@@ -386,7 +420,7 @@ static void a_skip_for_an_owners_sake_outlasts_its_cause(void **state)
     assert_string_equal(preview(wrong), "owning new, no_owner owned");
     commit("['put', 'owner', ''], ['delete', 'far']");
     assert_string_equal(undo_as_of(wrong, shown), "owning new, no_owner owned");
-    assert_string_equal(undo(wrong), "delete new, create owned");
+    assert_string_equal(undo(wrong), "delete new, no_owner owned");
 }
 
 /* ---- backups ---- */
@@ -506,10 +540,12 @@ int main(void)
         TEST(a_key_returns_with_the_time_that_it_had_left),
         TEST(a_key_that_its_holder_kept_renewing_has_not_expired),
         TEST(a_lock_does_not_return_without_its_holder),
+        TEST(a_touch_is_taken_back_before_and_after_its_ttl_ends),
         TEST(below_its_level_an_undo_skips_keys_with_a_ttl),
         TEST(a_key_returns_to_its_lease_while_that_exists),
         TEST(an_erased_value_is_skipped),
         TEST(an_owner_returns_before_its_keys_across_pages),
+        TEST(a_key_does_not_return_to_a_successor_of_its_owner),
         TEST(an_owner_is_deleted_only_with_keys_that_go_anyway),
         TEST(a_key_that_becomes_an_owner_outdates_the_page),
         TEST(keys_that_change_after_the_preview_are_skipped),

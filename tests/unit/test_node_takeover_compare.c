@@ -41,7 +41,7 @@ static struct kv *build(struct member member)
     kv_import_auth(kv, member.is_auth_enabled, member.auth_revision);
     if (member.ttl_ms != 0) {
         kv_import_lease(kv, &(struct kv_lease){LEASE, KV_LEASE_SHARED, member.ttl_ms,
-                                               member.ttl_ms + 1, NULL});
+                                               member.ttl_ms + 1, 0, NULL});
     }
     const struct kv_item item = {
         .key = view_of_text("k"),

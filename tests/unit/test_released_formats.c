@@ -621,6 +621,17 @@ static void write_erasures(void)
     save();
 }
 
+static void write_undos(void)
+{
+    APPLY("lease with its first revision", CS_CREATED,
+          .op = {.number = OP_LEASE_GRANT, .amount = HOUR_MS, .lease = 102});
+    APPLY("put-planned", CS_CREATED,
+          .op = {.number = OP_PUT, .key = TEXT("back"), .planned_at = 5});
+    APPLY("first-ttl", CS_OK,
+          .op = {.number = OP_TOUCH, .key = TEXT("back"), .ttl_ms = 9000});
+    save();
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -661,6 +672,7 @@ static int make_samples(void **state)
     write_token_terms();
     write_conditional_change();
     write_erasures();
+    write_undos();
     kv_destroy(&samples.kv);
     return 0;
 }
@@ -695,7 +707,7 @@ static void every_logged_operation_has_a_sample(void **state)
     }
 }
 
-static bool is_known_flag(uint64_t flag)
+static bool is_known_flag(uint16_t flag)
 {
     static struct branches_storage storage;
     const struct operation put = {.number = OP_PUT, .key = TEXT("k"), .flags = flag};
@@ -716,8 +728,9 @@ static void every_condition_and_flag_has_a_sample(void **state)
     assert_int_equal(samples.conditions, bits(COMMAND_ALWAYS, COMMAND_CONDITIONS));
     assert_int_equal(samples.whats, bits(CONDITION_VERSION, CONDITION_WHATS));
     assert_int_equal(samples.relations, bits(RELATION_EQUAL, RELATIONS));
-    for (uint32_t number = 0; number < 32; number++) {
-        assert_int_equal(is_known_flag(bit(number)), (samples.flags & bit(number)) != 0);
+    for (uint32_t number = 0; number < 16; number++) {
+        assert_int_equal(is_known_flag((uint16_t)bit(number)),
+                         (samples.flags & bit(number)) != 0);
     }
 }
 

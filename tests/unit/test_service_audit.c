@@ -2,8 +2,10 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "engine/service/access/audit.h"
+#include "engine/service/access/audit_text.h"
 #include "engine/service/state.h"
 #include "unit/support/secure_rig.h"
+#include "unit/support/txn_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -152,10 +154,64 @@ static void ranges_owners_and_leases_that_take_keys_are_always_logged(void **sta
     secure_expect(lease, CS_DELETED, "");
     assert_int_equal(count_logged("event=keys_deleted user=web address=::1 "), 3);
     assert_int_equal(count_logged("::1 deleted=2 revision=4 clear=\"web/k/\"\n"), 1);
-    assert_int_equal(count_logged("::1 deleted=11 revision=15 delete=\"web/o\"\n"), 1);
-    assert_int_equal(count_logged("::1 deleted=10 revision=26 lease=7\n"), 1);
+    assert_int_equal(
+        count_logged("::1 deleted=11 revision=15 delete=\"web/o\" owned=\"web/k/j\" "),
+        1);
+    assert_int_equal(
+        count_logged("::1 deleted=10 revision=26 lease=7 owned=\"web/k/a\" "), 1);
     assert_non_null(
         strstr(logged_by_follower(), "user=web address=- deleted=2 revision=4 "));
+}
+
+static void a_deletion_names_the_keys_that_it_takes_along(void **state)
+{
+    (void)state;
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(secure_request("web", OP_PUT, "web/o"), CS_CREATED, "");
+    put_keys(2, "web/o", 0);
+    secure_expect(secure_request("web", OP_DELETE, "web/o"), CS_DELETED, "");
+    assert_int_equal(
+        count_logged("user=web address=::1 operation=delete key=\"web/o\" result=deleted "
+                     "deleted=3 revision=5 owned=\"web/k/b\" owned=\"web/k/a\"\n"),
+        1);
+    secure_expect(secure_request("web", OP_PUT, "web/o"), CS_CREATED, "");
+    put_keys(1, "web/o", 0);
+    secure_expect(secure_txn("web", "{'then':[['delete','web/o'],['put','web/p','']]}"),
+                  CS_OK, "");
+    assert_int_equal(count_logged(" put=\"web/p\" owned=\"web/k/a\" result=ok "), 1);
+}
+
+static void the_names_of_owned_keys_are_bounded(void **state)
+{
+    (void)state;
+    enum { OWNED = LIMIT_CASE_PARTS + 5 };
+    struct kv *kv = kv_new();
+    struct response response;
+    struct cs_buffer text = {};
+    struct command command = {.op = {.number = OP_PUT, .key = view_of_text("o")}};
+    kv_apply(kv, &command, 0, &response);
+    for (int i = 0; i < OWNED; i++) {
+        char json[64];
+        (void)snprintf(json, sizeof json, "{'then':[['put','%d','',{'owner':'o'}]]}", i);
+        (void)txn_rig_apply(kv, json, "");
+    }
+    command.op.number = OP_DELETE;
+    kv_apply(kv, &command, 0, &response);
+    audit_add_effect(&text, kv, &command.op, &response);
+    struct cs_view line;
+    for (struct cs_view rest = view_of_buffer(&text);
+         text_take_part(&rest, '\n', &line);) {
+        assert_in_range(line.bytes, 1, LOG_LINE_BYTES - 512);
+    }
+    buffer_append(&text, "", 1);
+    assert_non_null(strstr((const char *)text.data, " owned=\"5\" more_owned=5"));
+    text.bytes = 0;
+    audit_add_deletions(&text, &response);
+    assert_in_range(text.bytes, 1, LOG_LINE_BYTES - 512);
+    buffer_append(&text, "", 1);
+    assert_non_null(strstr((const char *)text.data, "\" more_owned="));
+    buffer_fini(&text);
+    kv_destroy(&kv);
 }
 
 static void routine_deletions_neither_flood_the_log_nor_hide_a_large_one(void **state)
@@ -406,6 +462,8 @@ int main(void)
         SECURE_TEST(leases_and_ranges_are_logged_but_no_reads),
         SECURE_TEST(a_txn_is_logged_with_the_branch_that_ran),
         SECURE_TEST(ranges_owners_and_leases_that_take_keys_are_always_logged),
+        SECURE_TEST(a_deletion_names_the_keys_that_it_takes_along),
+        SECURE_TEST(the_names_of_owned_keys_are_bounded),
         SECURE_TEST(routine_deletions_neither_flood_the_log_nor_hide_a_large_one),
         SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
         SECURE_TEST(each_reader_of_a_backup_is_logged_once),

@@ -103,7 +103,7 @@ static uint64_t ask(struct request request)
 }
 
 /* Of the range from "b" to "d". */
-static uint64_t watch(uint64_t since, uint64_t flags)
+static uint64_t watch(uint64_t since, uint16_t flags)
 {
     heard[0] = '\0';
     return ask((struct request){.command.op = {.number = OP_WATCH,

@@ -167,6 +167,7 @@ static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
     }
     whole->changes = view_of_buffer(&pages->changes);
     whole->level = page->level;
+    whole->planned_at = whole->planned_at != 0 ? whole->planned_at : page->planned_at;
     whole->added_bytes += page->added_bytes;
     whole->removed_bytes += page->removed_bytes;
     whole->replaced_bytes += page->replaced_bytes;
@@ -204,7 +205,8 @@ static bool is_outdated(const struct consens_answer *answer, uint32_t own_count)
         }
     }
     return answer->code == CONSENS_PRECONDITION_FAILED ||
-           answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE;
+           answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE ||
+           answer->code == CONSENS_LOCKED;
 }
 
 enum { FULL = UNDO_PAGES_OUTDATED + 1 }; // only for a transaction with fails_if_full

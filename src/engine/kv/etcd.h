@@ -19,7 +19,9 @@ struct kv_lease {
     uint64_t id;   // not 0
     uint64_t user; // that was granted it; 0: root, or a caller without a credential
     uint64_t ttl_ms;
-    uint64_t deadline_ms;  // in log time
+    uint64_t deadline_ms; // in log time
+    // An earlier write with its id meant another lease. 0: unknown.
+    uint64_t first_revision;
     struct author *author; // in whose share it counts (authors.h); NULL: none
 };
 

@@ -64,18 +64,20 @@ static void grant_lease(struct kv *kv,
                         struct response *out_response)
 {
     bool is_account = command->user != 0 && command->generation != 0;
-    const struct kv_lease terms = {.id = command->op.lease,
-                                   .user = is_account ? KV_LEASE_SHARED : command->user,
-                                   .ttl_ms = (uint64_t)command->op.amount,
-                                   .deadline_ms = time_ms + (uint64_t)command->op.amount,
-                                   .author = kv->author};
+    const struct kv_lease terms = {
+        .id = command->op.lease,
+        .user = is_account ? KV_LEASE_SHARED : command->user,
+        .ttl_ms = (uint64_t)command->op.amount,
+        .deadline_ms = time_ms + (uint64_t)command->op.amount,
+        .first_revision = kv->level >= LEVEL_FIRST_TTLS ? kv->revision + 1 : 0,
+        .author = kv->author};
     if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {
         refuse(REASON_LEASE_TERMS, out_response);
     } else if (leases_find(&kv->items.leases, terms.id) != NULL) {
         refuse(REASON_LEASE_EXISTS, out_response);
     } else {
         // A save that is running began without it.
-        leases_add(&kv->items.leases, &terms)->saved = kv->save_count;
+        leases_add(&kv->items.leases, &terms)->saved = (uint32_t)kv->save_count;
         kv->counts.leases_granted++;
         out_response->result.status = CS_CREATED;
         out_response->result.ttl_ms = terms.ttl_ms;

@@ -74,6 +74,7 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
         struct history_change change = {.revision = kv->revision,
                                         .item = to,
                                         .old = &NO_ITEM};
+        change.is_restored = to->ttl_ms > 0 && to->deadline_ms < kv->time_ms + to->ttl_ms;
         change.deleted_revision =
             deletions_drop(&kv->deletions, to->key, &change.deleted_reason);
         remember(kv, &change);

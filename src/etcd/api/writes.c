@@ -5,7 +5,7 @@
 
 struct operation writes_put_operation(const Pb__PutRequest *put)
 {
-    uint64_t flags = put->prev_kv ? OPERATION_PREV_ITEM : 0;
+    uint16_t flags = put->prev_kv ? OPERATION_PREV_ITEM : 0;
     flags |= put->ignore_value ? OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST : 0;
     flags |= put->ignore_lease ? OPERATION_KEEPS | OPERATION_MUST_EXIST : 0;
     return (struct operation){.number = OP_PUT,

@@ -117,7 +117,7 @@ bool undo_serve(struct exchange *exchange)
             return put_page(exchange, &page, response.revision);
         }
         if ((status != CS_PRECONDITION && status != CS_NO_OWNER &&
-             status != CS_NO_LEASE) ||
+             status != CS_NO_LEASE && status != CS_LOCKED) ||
             exchange->undo.attempts == UNDO_ATTEMPTS) {
             return serve_refuse(exchange, &response);
         }

@@ -261,8 +261,9 @@ static void grant(const struct execution *run, struct cs_view request)
     if (id != 0 && (uint64_t)ttl_s <= LIMIT_LEASE_MS / MS_PER_S &&
         run->alarms[ALARM_NOSPACE].count == 0 && !kv_import_has_lease(run->kv, id)) {
         uint64_t ttl_ms = (uint64_t)ttl_s * MS_PER_S;
-        kv_import_lease(run->kv, &(struct kv_lease){id, KV_LEASE_SHARED, ttl_ms,
-                                                    ETCD_IMPORT_TIME_MS + ttl_ms, NULL});
+        kv_import_lease(run->kv,
+                        &(struct kv_lease){id, KV_LEASE_SHARED, ttl_ms,
+                                           ETCD_IMPORT_TIME_MS + ttl_ms, 0, NULL});
     }
 }
 

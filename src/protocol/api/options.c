@@ -33,7 +33,7 @@ struct entry {
 #define COLUMN_OPTIONAL(field, flag) STORE_OPTIONAL, AT(field, uint64_t), AT(flag, bool)
 #define COLUMN_TEXT(field)           STORE_TEXT, AT(field, struct cs_view), 0
 #define COLUMN_BOOL(field)           STORE_BOOL, AT(field, bool), 0
-#define COLUMN_BIT(bit)              STORE_BIT, AT(command.op.flags, uint64_t), bit
+#define COLUMN_BIT(bit)              STORE_BIT, AT(command.op.flags, uint16_t), bit
 #define COLUMN_CONDITION(condition)  STORE_CONDITION, 0, condition
 #define COLUMN_SPECIAL(NAME)         STORE_##NAME, 0, 0
 #define X(NAME, word, takes, form, min, max, storage, http, cli) \
@@ -96,7 +96,7 @@ void option_store(enum option_id id, struct option_value value, struct request *
         *(bool *)field = true;
         break;
     case STORE_BIT:
-        command->op.flags |= entry->extra;
+        command->op.flags |= (uint16_t)entry->extra;
         break;
     case STORE_CONDITION:
         command->condition = entry->extra;

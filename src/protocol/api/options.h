@@ -167,6 +167,8 @@ enum option_form { // in msgpack; in HTTP and on the command line
       BOOL(must_be_undoable), HTTP("undoable", NO_HEADER, 0), NO_CLI)                    \
     X(TTL_LEFT, "ttl_left_ms", TAKES_TTL | TAKES_LEASE, FORM_DURATION, 1, LIMIT_TTL_MS,  \
       NUMBER(command.op.ttl_left_ms), NO_HTTP, NO_CLI)                                   \
+    X(PLANNED_AT, "planned_at", TAKES_FLAGS, FORM_NUMBER, 1, UINT64_MAX,                 \
+      NUMBER(command.op.planned_at), NO_HTTP, NO_CLI)                                    \
     /* Only delete takes both groups. */                                                 \
     X(NO_CASCADE, "no_cascade", TAKES_FLAGS | TAKES_UNDOABLE, FORM_FLAG, 0, 0,           \
       BIT(OPERATION_NO_CASCADE), NO_HTTP, NO_CLI)                                        \

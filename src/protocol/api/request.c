@@ -48,8 +48,8 @@ static bool has_options(const struct command *command)
 {
     const struct operation *operation = &command->op;
     return (operation->ttl_ms | operation->owner.bytes | operation->end.bytes |
-            operation->ttl_left_ms | operation->lease | operation->flags |
-            command->condition | command->fence.bytes) != 0;
+            operation->ttl_left_ms | operation->planned_at | operation->lease |
+            operation->flags | command->condition | command->fence.bytes) != 0;
 }
 
 static bool has_valid_options(const struct command *command, uint32_t takes)
@@ -62,6 +62,7 @@ static bool has_valid_options(const struct command *command, uint32_t takes)
            operation->owner.bytes <= ((takes & TAKES_OWNER) != 0 ? LIMIT_KEY_BYTES : 0) &&
            operation->end.bytes <= ((takes & TAKES_END) != 0 ? LIMIT_KEY_BYTES : 0) &&
            (operation->lease == 0 || (takes & TAKES_LEASE) != 0) &&
+           (operation->planned_at == 0 || (takes & TAKES_FLAGS) != 0) &&
            operation_fits_lease(operation) &&
            ((takes & TAKES_FLAGS) != 0 || operation->flags == 0 ||
             (operation->flags == OPERATION_PREV_ITEM && (takes & TAKES_PREVIOUS) != 0));

@@ -52,15 +52,17 @@ struct listing {          // the options of a list
 struct operation {   // fields that its row in ops.h does not take are empty or 0
     uint32_t number; // enum op
     struct prefix_options scope; // never in the log
+    uint16_t flags;              // enum operation_flags
     struct cs_view key;
     struct cs_view value;
     uint64_t ttl_ms;      // 0: none
     uint64_t ttl_left_ms; // until it first expires, at most the TTL; 0: the whole TTL
     struct cs_view owner; // empty: none
     int64_t amount;
-    uint64_t flags;     // enum operation_flags
     struct cs_view end; // with `key` a range (range.h)
     uint64_t lease;     // the id of a lease of etcd's API; 0: none
+    // Of a put or a delete by an undo: the revision that its plan has seen (V13, V14). 0: none.
+    uint64_t planned_at;
     struct listing listing;
 };
 

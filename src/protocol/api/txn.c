@@ -33,6 +33,9 @@ uint32_t txn_operation_level(const struct operation *operation)
     if ((operation->flags & OPERATION_BREAKS_LOCK) != 0) {
         return LEVEL_GUARDED_LOCKS;
     }
+    if (operation->planned_at != 0) {
+        return LEVEL_FIRST_TTLS;
+    }
     bool restores =
         operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0;
     return (uint32_t)larger(op_row_of(operation->number)->level,

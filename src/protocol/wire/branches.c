@@ -10,18 +10,20 @@
  *            | 95 what relation key operand end  the end is not empty
  *   operation  9x number key value ttl_ms owner amount flags extras   only those its row takes
  *   extras     9x end lease flags after owned_by limit delimiter keys count ttl_left_ms
+ *              planned_at
  *              likewise, and flags only if the operation has none; absent if all are 0 or empty.
- *              Only a put has ttl_left_ms, and only if it is not 0
+ *              Only a put or a delete has the last two, and only up to one that is not 0
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
  *
  * ttl_left_ms and the flag no_cascade need LEVEL_UNDO; the flag break_lock and the condition
- * CLAIM need LEVEL_GUARDED_LOCKS.
+ * CLAIM need LEVEL_GUARDED_LOCKS; planned_at needs LEVEL_FIRST_TTLS.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.
  */
 #include "protocol/wire/branches.h"
 
+#include "base/extremes.h"
 #include "base/level.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
@@ -67,11 +69,16 @@ static uint32_t count_extras(uint32_t takes)
            ((takes & TAKES_PAGE) != 0 ? LISTING_FIELDS : 0U);
 }
 
+static uint32_t count_undo_extras(const struct operation *operation)
+{
+    return operation->planned_at != 0 ? 2 : operation->ttl_left_ms != 0 ? 1 : 0;
+}
+
 static bool has_extras(const struct operation *operation, uint32_t takes)
 {
     const struct listing *listing = &operation->listing;
     return operation->end.bytes > 0 || operation->lease != 0 ||
-           operation->ttl_left_ms != 0 ||
+           count_undo_extras(operation) > 0 ||
            (has_flags_in_extras(takes) && operation->flags != 0) ||
            ((takes & TAKES_PAGE) != 0 &&
             (listing->after.bytes > 0 || listing->owner.bytes > 0 ||
@@ -100,7 +107,7 @@ static void put_condition(struct cs_buffer *out, const struct condition *conditi
 static void
 put_extras(struct cs_buffer *out, const struct operation *operation, uint32_t takes)
 {
-    writer_put_array(out, count_extras(takes) + (operation->ttl_left_ms != 0 ? 1 : 0));
+    writer_put_array(out, count_extras(takes) + count_undo_extras(operation));
     if ((takes & TAKES_END) != 0) {
         writer_put_bytes(out, operation->end);
     }
@@ -118,8 +125,11 @@ put_extras(struct cs_buffer *out, const struct operation *operation, uint32_t ta
         writer_put_u64(out, operation->listing.keys_only ? 1 : 0);
         writer_put_u64(out, operation->listing.counts ? 1 : 0);
     }
-    if (operation->ttl_left_ms != 0) {
+    if (count_undo_extras(operation) > 0) {
         writer_put_u64(out, operation->ttl_left_ms);
+    }
+    if (operation->planned_at != 0) {
+        writer_put_u64(out, operation->planned_at);
     }
 }
 
@@ -246,6 +256,12 @@ static void take_condition(struct unpacking *unpacking)
     unpacking->condition_count++;
 }
 
+/* A flag beyond the field is unknown, like the field's highest. */
+static uint16_t take_flags(struct reader *reader)
+{
+    return (uint16_t)smaller(reader_take_u64(reader, UINT64_MAX), UINT16_MAX);
+}
+
 static void take_arguments(struct reader *reader, uint32_t takes, struct operation *out)
 {
     out->key = reader_take_bytes(reader, LIMIT_KEY_BYTES);
@@ -262,7 +278,7 @@ static void take_arguments(struct reader *reader, uint32_t takes, struct operati
         out->amount = unfold_sign(reader_take_u64(reader, UINT64_MAX));
     }
     if ((takes & TAKES_FLAGS) != 0) {
-        out->flags = reader_take_u64(reader, UINT64_MAX);
+        out->flags = take_flags(reader);
     }
 }
 
@@ -272,8 +288,8 @@ take_extras(struct unpacking *unpacking, uint32_t takes, struct operation *out)
     struct reader *reader = &unpacking->reader;
     const bool is_array = reader_is_at_array(reader);
     const uint32_t count = is_array ? reader_take_array(reader, 0, UINT8_MAX) : 0;
-    const bool has_ttl_left = out->number == OP_PUT && count == count_extras(takes) + 1;
-    if (!is_array || (count != count_extras(takes) && !has_ttl_left)) {
+    const uint32_t undo_count = count - count_extras(takes); // may wrap around
+    if (!is_array || undo_count > ((takes & TAKES_FLAGS) != 0 ? 2 : 0)) {
         fail_as_unknown(unpacking, "an option is unknown");
     }
     if ((takes & TAKES_END) != 0) {
@@ -283,7 +299,7 @@ take_extras(struct unpacking *unpacking, uint32_t takes, struct operation *out)
         out->lease = reader_take_u64(reader, UINT64_MAX);
     }
     if (has_flags_in_extras(takes)) {
-        out->flags = reader_take_u64(reader, UINT64_MAX);
+        out->flags = take_flags(reader);
     }
     if ((takes & TAKES_PAGE) != 0) {
         out->listing.after = reader_take_bytes(reader, LIMIT_KEY_BYTES);
@@ -293,9 +309,10 @@ take_extras(struct unpacking *unpacking, uint32_t takes, struct operation *out)
         out->listing.keys_only = reader_take_u64(reader, 1) == 1;
         out->listing.counts = reader_take_u64(reader, 1) == 1;
     }
-    out->ttl_left_ms = has_ttl_left ? reader_take_u64(reader, LIMIT_TTL_MS) : 0;
-    if (has_ttl_left && (out->ttl_left_ms == 0 || out->ttl_left_ms > out->ttl_ms)) {
-        fail(unpacking, "ttl_left_ms must be from 1 to ttl_ms");
+    out->ttl_left_ms = undo_count > 0 ? reader_take_u64(reader, LIMIT_TTL_MS) : 0;
+    out->planned_at = undo_count > 1 ? reader_take_u64(reader, UINT64_MAX) : 0;
+    if (undo_count != count_undo_extras(out) || out->ttl_left_ms > out->ttl_ms) {
+        fail(unpacking, "ttl_left_ms must be from 1 to ttl_ms, and planned_at above 0");
     }
     if (!has_extras(out, takes)) {
         fail(unpacking, "the options of an operation are empty");

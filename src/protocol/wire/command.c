@@ -65,9 +65,9 @@ static inline bool is_for_log(const struct command *command)
 bool command_is_plain(const struct command *command)
 {
     const struct operation *operation = &command->op;
-    bool has_options =
-        (operation->ttl_ms | operation->owner.bytes | operation->flags |
-         operation->lease | command->fence.bytes | command->once.bytes) != 0;
+    bool has_options = (operation->ttl_ms | operation->owner.bytes | operation->flags |
+                        operation->lease | operation->planned_at | command->fence.bytes |
+                        command->once.bytes) != 0;
     bool is_simple = operation->number == OP_PUT || operation->number == OP_DELETE ||
                      operation->number == OP_SESSION;
     return (is_simple && !has_options) || op_changes_users(operation->number) ||

@@ -1,6 +1,8 @@
 #include "protocol/wire/undo.h"
 
 #include "base/level.h"
+#include "base/text.h"
+#include "protocol/api/lock.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/txn.h"
 #include "protocol/wire/writer.h"
@@ -8,7 +10,7 @@
 enum {
     HEAD_FIELDS = 9,
     CHANGE_FIELDS = 9,
-    CHANGE_OVERHEAD_BYTES = 96, // the numbers and words of a condition and an operation
+    CHANGE_OVERHEAD_BYTES = 112, // the numbers and words of a condition and an operation
 };
 
 static const struct {
@@ -21,7 +23,7 @@ static const struct {
     [UNDO_DELETE] = {.word = "delete"},
     [UNDO_SKIP_CHANGED] = {"skip", "changed", "it has changed since"},
     [UNDO_SKIP_EXPIRED] = {"skip", "expired", "it would have expired since"},
-    [UNDO_SKIP_NO_OWNER] = {"skip", "no_owner", "its owner is gone, or is not yours"},
+    [UNDO_SKIP_NO_OWNER] = {"skip", "no_owner", "its owner has ended, or is not yours"},
     [UNDO_SKIP_NO_LEASE] = {"skip", "no_lease", "its lease has ended, or is not yours"},
     [UNDO_SKIP_OWNING] = {"skip", "owning", "it owns other keys"},
     [UNDO_SKIP_ERASED] = {"skip", "erased", "its old value was erased"},
@@ -137,6 +139,7 @@ uint32_t undo_page_to_txn(const struct undo_page *page,
                 .key = change.write.key,
                 .flags = page->level >= LEVEL_UNDO ? OPERATION_NO_CASCADE : 0};
         }
+        change.write.planned_at = page->planned_at;
         txn_condition_pack(conditions, &(struct condition){.what = CONDITION_REVISION,
                                                            .relation = RELATION_EQUAL,
                                                            .key = change.write.key,
@@ -145,6 +148,17 @@ uint32_t undo_page_to_txn(const struct undo_page *page,
         count++;
     }
     return count;
+}
+
+void undo_append_marker(struct cs_buffer *out, struct cs_view key)
+{
+    struct cs_view name = {};
+    struct cs_view id = {};
+    const bool is_seat = lock_split_seat(key, &name, &id);
+    name = is_seat ? name : key;
+    buffer_append(out, name.data, name.bytes);
+    text_append(out, is_seat ? "/" LOCK_MARKER "/" : "/" LOCK_MARKER);
+    buffer_append(out, id.data, is_seat ? id.bytes : 0);
 }
 
 const char *undo_action_word(enum undo_action action)

@@ -5,6 +5,7 @@
  *   page    head change...                       consecutive msgpack values
  *   head    [as_of, more, after, level, time_ms, added_bytes, removed_bytes, replaced_bytes,
  *            room_bytes]
+ *           A plan has planned_at in place of time_ms.
  *   change  [action, key, revision, current, value, ttl_ms, ttl_left_ms, owner, lease]
  *
  * Valid iff each field has its type and range, and no key is empty.
@@ -35,13 +36,14 @@ enum undo_action { // clients see these numbers
     UNDO_SKIP_ERASED,
     UNDO_SKIP_OLD_RELEASE,
     UNDO_SKIP_LOCK,
-    UNDO_SKIP_TEMPORARY, // only `consens apply` decides this
+    UNDO_SKIP_TEMPORARY,
     UNDO_ACTIONS,
 };
 
 struct undo_change {
     enum undo_action action;
-    uint64_t revision;      // that the key has now; 0: it is missing
+    // That the key has now; 0: it is missing. In a state: that it had; 0: unknown.
+    uint64_t revision;
     struct cs_view current; // its value, only in a preview
     // The key, and for a put its value, TTL, owner and lease. With a TTL but no time left, it has
     // expired.
@@ -53,7 +55,10 @@ struct undo_page {
     bool has_more;
     struct cs_view after; // where the next page begins
     uint32_t level;       // of the cluster
-    uint64_t time_ms;     // of a state: the log time at which it was saved; 0: unknown
+    union {
+        uint64_t time_ms;    // of a state: the log time at which it was saved; 0: unknown
+        uint64_t planned_at; // of a plan: the revision that it has seen; 0 below level 8
+    };
     // The changes add and remove so much data, as the quota counts it.
     uint64_t added_bytes;
     uint64_t removed_bytes;
@@ -79,12 +84,16 @@ bool undo_change_take(struct cs_view *rest, struct undo_change *out_change);
 
 /*
  * Appends the elements of the page's transaction (txn.h), and returns their number in each list.
- * Each key is written only if it still has the revision that the node saw. After
- * CS_PRECONDITION, CS_NO_OWNER or CS_NO_LEASE the page is outdated: ask for it again.
+ * Each key is written only if it still has the revision that the node saw, and if the owners and
+ * leases are still those that it saw. After CS_PRECONDITION, CS_NO_OWNER, CS_NO_LEASE or CS_LOCKED
+ * the page is outdated: ask for it again.
  */
 uint32_t undo_page_to_txn(const struct undo_page *page,
                           struct cs_buffer *conditions,
                           struct cs_buffer *operations);
+
+/* Appends the key of the marker that this key owns if it is a lock (protocol/api/lock.h). */
+void undo_append_marker(struct cs_buffer *out, struct cs_view key);
 
 /* "create", "update", "delete" or "skip". */
 const char *undo_action_word(enum undo_action action);

@@ -63,8 +63,8 @@ def direct(*words):
     return subprocess.check_output([PROGRAM, *words, "--endpoints", NODE, "--timeout", "50s"])
 
 
-def contents():
-    return {item["key"]: item["value"] for item in map(json.loads, direct("export").splitlines())}
+def contents(*prefix):
+    return {item["key"]: item["value"] for item in map(json.loads, direct("export", *prefix).splitlines())}
 
 
 def changed(state, changes):
@@ -145,6 +145,8 @@ def check_seed(seed):
     revision = node.write(mistake)
     before = changed(wanted, mistake)
     differing = {key for key in mistake if key.startswith("p/") and wanted.get(key) != before.get(key)}
+    held = {key for key in differing if has_ttl(before.get(key))}
+    differing -= held
     others, early = {}, {}
     faults = chance.choices([None] * 4 + ["command killed before", "command killed after"] * 2 +
                             ["node killed after"], k=5)
@@ -155,9 +157,17 @@ def check_seed(seed):
         node.write(changes)
         others.update(changes)
 
+    def take_hold():
+        """Gives a TTL to a key that the command may be about to write."""
+        key = chance.choice(sorted(differing))
+        if node.call("touch", key, {"ttl_ms": 3600000})[1] == "ok":
+            others[key] = contents(key)[key]
+            seen["touched"] += 1
+
     def intrude():
         if not faults:
             return None
+        take_hold()
         if not early or chance.random() < 0.5:
             write_others()
         if not early:
@@ -181,12 +191,14 @@ def check_seed(seed):
     model = changed(before, {**{key: wanted.get(key) for key in differing}, **others})
     assert contents() == model, sorted(set(contents().items()) ^ set(model.items()))[:4]
     missed = {key for key in differing & set(early) if wanted.get(key) not in (early[key], model.get(key))}
-    assert missed <= skipped <= set(others), (missed - skipped, skipped - set(others))
+    missed |= held - set(others)
+    assert missed <= skipped <= set(others) | held, (missed - skipped, skipped - set(others) - held)
     assert code == (3 if skipped else 0), (code, err)
     seen["concurrent writes reported"] += len(skipped)
     if "to take this back" in err and not was_interrupted:
         assert run(shlex.split(err.splitlines()[-1]), lambda: None)[0] in (0, 3)
-        assert contents() == changed(before, others), "the result was not taken back"
+        restored = {key: wanted[key] for key in differing if has_ttl(wanted.get(key))}
+        assert contents() == changed(before, {**restored, **others}), "the result was not taken back"
         seen["taken back"] += 1
 
 
@@ -206,6 +218,26 @@ def check_late_owner(count, has_owners):
     return run([PROGRAM, "rollback", "p/", "--revision", str(past), "--yes"], intrude)
 
 
+def check_successor(seed):
+    """An undo of three pages brings back an owner and its keys. Before one page or none, an equal namesake replaces it."""
+    chance = random.Random(seed)
+    owner, turn = chance.choice(["p/0", "p/z"]), seed % 4
+    node.call("clear", "", {"all": True})
+    node.write({owner: "ttl"})
+    for at in range(0, 2500, 500):
+        node.call("txn", {"then": [["put", f"p/k{at + i}", "", {"owner": owner}] for i in range(500)]})
+    revision = node.write({owner: None})
+    attempts = iter(range(100))
+
+    def intrude():
+        if next(attempts) == turn:
+            node.write({owner: None})
+            node.write({owner: "ttl"})
+
+    code, _, err = run([PROGRAM, "undo", str(revision), "--yes"], intrude)
+    assert (code, len(contents())) == ((3, 1) if turn < 3 else (0, 2501)), (seed, code, err)
+
+
 node = Store()
 node.start()
 try:
@@ -217,7 +249,8 @@ try:
     for number in range(int(sys.argv[3]), int(sys.argv[3]) + int(sys.argv[4])):
         print("seed", number, flush=True)
         check_seed(number)
+        check_successor(number)
     print(dict(seen))
-    assert seen["resumed"] > 0 and seen["concurrent writes reported"] > 0
+    assert seen["resumed"] > 0 and seen["touched"] > 0 and seen["concurrent writes reported"] > 0
 finally:
     node.end_all()

@@ -69,7 +69,7 @@ c token add writer --write t/ >'a token' 2>out && c token add viewer --read t/ >
     c snapshot save leases; } >out
 for token in root.token 'a token'; do
     for source in "--revision=$past" --from=leases; do
-        { c del t/had && c put t/has 2 --ttl 1h && c put t/new 1 && c put t/owned 1 --owner t/new
+        { c del t/had && c touch t/has --ttl 1h && c put t/new 1 && c put t/owned 1 --owner t/new
             c put t/owner 1 && c put far 1 --owner t/owner; } >out
         is "$token, $source: only an owner is skipped" 't/owner owning' \
             "$(c rollback t/ "$source" --yes --json --token-file "$token" 2>err | jq -r '.key, .reason | values' | xargs)"
@@ -80,6 +80,11 @@ done
 { c put t/free 1 && c put far 1 && c put t/tied 1 --owner far && c clear t/f --partial && c del t/tied; } >out
 is 'an owner that the token may not write holds up no other key' 't/tied no_owner 1' \
     "$(c undo "$(($(now) - 1))-$(now)" t/ --yes --json --token-file 'a token' 2>err | jq -r '.key, .reason | values' | xargs) $(c get t/free)"
+{ c put t/address A --owner t/had && c put t/leader A --ttl 1h && c snapshot save held && c del t/had
+    c put t/had 1 --ttl 1h && c put t/leader B --keep && c put t/registered 1 --owner t/had; } >out
+is 'what a process holds now stays, and gets no key of its predecessor' \
+    't/address no_owner t/kept no_owner t/leader temporary t/registered temporary' \
+    "$(c rollback t/ --from held --yes --json 2>err | jq -r '.key, .reason | values' | xargs)"
 c put t/a 1 >out
 like 'a reader sees the difference' 'delete t/a.*exit 0' "$(said rollback t/ --revision "$past" --token-file reader)"
 like '... and cannot write it' 'nothing was written.exit 6' "$(said rollback t/ --revision "$past" --token-file reader --yes)"

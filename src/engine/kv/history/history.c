@@ -183,6 +183,7 @@ static inline struct header header_of(const struct history_change *change)
         .has_old_extras = extras_bytes(change->old) > 0,
         .has_authors = change->item->author != NULL || change->old->author != NULL,
         .is_erased = change->is_old_value_erased,
+        .is_restored = change->is_restored,
     };
 }
 
@@ -417,6 +418,7 @@ struct history_record history_read_old(const struct history *history, uint64_t p
         .revision = header->revision,
         .time_ms = header->time_ms,
         .reason = (enum change_reason)header->reason,
+        .is_restored = header->is_restored,
         .item = {.key = header_key(header), .author = authors.of_change}};
     if (record.reason == REASON_WRITTEN) {
         record.item.value.bytes = header->value_bytes;

@@ -89,6 +89,7 @@ struct history_record {
     bool is_old_value_lost;   // `old` has only its key, revisions, version and author
     bool is_old_value_erased; // and therefore lost; `old` has all other fields
     bool is_value_erased;     // `item` has no value
+    bool is_restored; // `item` began with a part of its TTL, as only an undo's keys do
     // Of a creation: the key's tombstone, which it has replaced (deletions.h). 0: none.
     uint64_t deleted_revision;
     enum change_reason deleted_reason;
@@ -106,6 +107,7 @@ struct history_change {
     uint64_t deleted_revision;
     enum change_reason reason;
     enum change_reason deleted_reason;
+    bool is_restored;
     bool is_old_value_lost;
     bool is_old_value_erased; // and therefore empty; excludes is_old_value_lost
     struct item

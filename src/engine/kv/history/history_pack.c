@@ -22,7 +22,11 @@ enum {
     IS_LOST_AT,
     FIXED_BYTES,
 };
-enum { HAS_AUTHORS = 64, HAS_DEADLINE = 128 }; // in the byte of the reason
+enum {
+    IS_RESTORED = 32,
+    HAS_AUTHORS = 64,
+    HAS_DEADLINE = 128
+}; // in the byte of the reason
 enum { IS_CHILD_AT = 4, AUTHOR_HEAD_BYTES };
 enum { LOST = 1, ERASED = 2 }; // at IS_LOST_AT
 
@@ -80,7 +84,8 @@ static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
         store_u32(to + SIZES_AT + 4 * i, (uint32_t)sizes[i]);
     }
     to[REASON_AT] = (uint8_t)(record->reason | (old->deadline_ms > 0 ? HAS_DEADLINE : 0) |
-                              (has_authors(record) ? HAS_AUTHORS : 0));
+                              (has_authors(record) ? HAS_AUTHORS : 0) |
+                              (record->is_restored ? IS_RESTORED : 0));
     to[DELETED_REASON_AT] = (uint8_t)record->deleted_reason;
     to[IS_LOST_AT] = record->is_old_value_erased ? ERASED
                      : record->is_old_value_lost ? LOST
@@ -118,7 +123,7 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
         return false;
     }
     const uint8_t *at = take_view(rest, FIXED_BYTES).data;
-    const uint8_t reason = at[REASON_AT] % HAS_AUTHORS;
+    const uint8_t reason = at[REASON_AT] % IS_RESTORED;
     for (size_t i = 0; i < WORDS; i++) {
         words[i] = load_u64(at + 8 * i);
     }
@@ -136,6 +141,7 @@ static bool take_record(struct cs_view *rest, struct history_record *out)
         .revision = words[REVISION],
         .time_ms = words[TIME],
         .reason = (enum change_reason)reason,
+        .is_restored = (at[REASON_AT] & IS_RESTORED) != 0,
         .item = {.key = take_view(rest, sizes[KEY]),
                  .value.bytes = sizes[VALUE],
                  .ttl_ms = words[TTL]},
@@ -183,6 +189,7 @@ static void append(struct history *history, const struct history_record *record)
         .deleted_revision = record->deleted_revision,
         .is_old_value_lost = record->is_old_value_lost && !record->is_old_value_erased,
         .is_old_value_erased = record->is_old_value_erased,
+        .is_restored = record->is_restored,
         .reason = record->reason,
         .deleted_reason = record->deleted_reason};
     if (record->revision > history->floor) {

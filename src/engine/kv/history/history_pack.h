@@ -14,7 +14,8 @@
  *                 size of its name (4), 1 for a child token (1), and the name, which may be empty
  *
  * A creation has version 0, and `modified` is the revision of the key's tombstone, or 0. A record
- * with a deadline has 128 added to its reason, which tells the deadline from a lease.
+ * with a deadline has 128 added to its reason, which tells the deadline from a lease. A restored
+ * key's has 32 added.
  *
  * Thread: the owner of the state.
  */

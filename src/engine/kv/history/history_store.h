@@ -54,6 +54,7 @@ struct header {
     uint64_t is_spared : 1;      // the old value stays until its put is freed
     uint64_t is_erased : 1;      // the old value must not be read
     uint64_t has_authors : 1;
+    uint64_t is_restored : 1;
 };
 
 struct author_pair { // references (authors.h); each may be NULL

@@ -201,32 +201,41 @@ bool kv_record_take_item(const struct state_record *record, struct kv_item *out_
 
 /* ---- leases ---------------------------------------------------------------------------- */
 
+/* The author's number and the first revision follow, up to the last that is not 0. */
+static size_t count_lease_words(const uint64_t words[LEASE_WORDS + 2])
+{
+    return LEASE_WORDS + (words[LEASE_WORDS + 1] != 0 ? 2U
+                          : words[LEASE_WORDS] != 0   ? 1U
+                                                      : 0U);
+}
+
 void kv_record_put_lease(struct cs_buffer *out,
                          const struct kv_lease *lease,
                          uint32_t author_number)
 {
-    const uint64_t words[LEASE_WORDS + 1] = {KV_LATER_LEASE,     lease->id,
-                                             lease->user,        lease->ttl_ms,
-                                             lease->deadline_ms, author_number};
-    kv_record_put_words(out, KV_RECORD_LATER, words, LEASE_WORDS + (author_number != 0));
+    const uint64_t words[LEASE_WORDS + 2] = {
+        KV_LATER_LEASE,     lease->id,     lease->user,          lease->ttl_ms,
+        lease->deadline_ms, author_number, lease->first_revision};
+    kv_record_put_words(out, KV_RECORD_LATER, words, count_lease_words(words));
 }
 
 uint64_t kv_record_lease_author(struct cs_view fields)
 {
-    uint64_t words[LEASE_WORDS + 1] = {0};
-    (void)kv_record_take_words(fields, words, LEASE_WORDS + 1);
+    uint64_t words[LEASE_WORDS + 2] = {0};
+    (void)kv_record_take_words(fields, words, LEASE_WORDS + 2);
     return words[LEASE_WORDS];
 }
 
 bool kv_record_take_lease(struct cs_view fields, struct kv_lease *out_lease)
 {
-    uint64_t words[LEASE_WORDS + 1] = {0};
-    const size_t count = kv_record_take_words(fields, words, LEASE_WORDS + 1);
-    const bool is_whole = count == LEASE_WORDS + (words[LEASE_WORDS] != 0 ? 1U : 0U);
+    uint64_t words[LEASE_WORDS + 2] = {0};
+    const size_t count = kv_record_take_words(fields, words, LEASE_WORDS + 2);
+    const bool is_whole = count == count_lease_words(words);
     *out_lease = (struct kv_lease){.id = words[1],
                                    .user = words[2],
                                    .ttl_ms = words[3],
-                                   .deadline_ms = words[4]};
+                                   .deadline_ms = words[4],
+                                   .first_revision = words[LEASE_WORDS + 1]};
     return is_whole && out_lease->id != 0 && out_lease->ttl_ms >= 1 &&
            out_lease->ttl_ms <= LIMIT_LEASE_MS && out_lease->deadline_ms > 0;
 }

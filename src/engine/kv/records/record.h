@@ -20,7 +20,8 @@
  *   LEVEL   the cluster level, from 2 on; TXNS alone means level 1
  *   USERS   1; the last user id; the number of removed users
  *   USER    0; id; bytes of the name; name; the value of token_add (protocol/wire/user.h)
- *   LEASE   2^16; id, user, ttl (ms), deadline (log time, ms); its author's number, if any
+ *   LEASE   2^16; id, user, ttl (ms), deadline (log time, ms); its author's number and its first
+ *           revision, up to the last that is not 0
  *   LEASED  2^16 + 1; an item with a lease: created, modified, version, the lease's id, bytes of
  *           the key; key; value
  *   MARK    2^16 + 2; the compaction mark

@@ -122,8 +122,8 @@ size_t save_ahead(const struct kv *kv, struct item *item)
 
 void save_lease(const struct kv *kv, struct lease *lease)
 {
-    if (kv->save != NULL && lease->saved != kv->save_count) {
-        lease->saved = kv->save_count;
+    if (kv->save != NULL && lease->saved != (uint32_t)kv->save_count) {
+        lease->saved = (uint32_t)kv->save_count;
         const uint32_t author = author_save(lease->terms.author, &kv->save->authors);
         kv_record_put_lease(kv->save->out, &lease->terms, author);
         digest_subtract(&kv->save->lease_sum, lease_digest(&lease->terms));

@@ -85,9 +85,14 @@ struct lease *leases_first_due(const struct leases *leases)
 
 struct cs_digest lease_digest(const struct kv_lease *terms)
 {
-    const uint64_t words[] = {terms->id, terms->user, terms->ttl_ms, terms->deadline_ms,
-                              terms->author != NULL ? terms->author->digest : 0};
-    return digest_words(words, sizeof words / sizeof words[0] - (terms->author == NULL));
+    const uint64_t words[] = {terms->id,
+                              terms->user,
+                              terms->ttl_ms,
+                              terms->deadline_ms,
+                              terms->author != NULL ? terms->author->digest : 0,
+                              terms->first_revision};
+    const size_t unused = terms->first_revision != 0 ? 0 : terms->author != NULL ? 1 : 2;
+    return digest_words(words, sizeof words / sizeof words[0] - unused);
 }
 
 static struct lease *find_or_expect(struct leases *leases, uint64_t id)

@@ -17,8 +17,8 @@ RB_HEAD(lease_keys, expiry);
 
 struct lease {
     struct kv_lease terms; // with a TTL of 0: a load has seen only keys of it so far
-    uint64_t saved;        // the last save that needs it no more (save.c)
-    uint64_t key_count;    // marked keys included
+    uint32_t saved;        // the last save that needs it no more (save.c)
+    uint32_t key_count;    // marked keys included
     struct lease_keys keys;
     RB_ENTRY(lease) by_id;
     RB_ENTRY(lease) by_user;

@@ -477,6 +477,28 @@ static bool would_cascade(const struct kv *kv,
     return false;
 }
 
+/*
+ * True if the write of an undo would end what a process has come to hold since the plan, or give
+ * a key to a successor of its owner or lease (V13, V14). Neither changes the key's revision.
+ */
+static bool is_plan_outdated(const struct kv *kv, const struct operation *write)
+{
+    struct kv_item now = {};
+    struct kv_item holder = {};
+    struct kv_item owner = {};
+    const struct lease *lease = leases_find(&kv->items.leases, write->lease);
+    if (kv_get(kv, write->key, &now) == CS_OK && now.owner.bytes > 0) {
+        (void)kv_get(kv, now.owner, &holder);
+    }
+    if (write->owner.bytes > 0) {
+        (void)kv_get(kv, write->owner, &owner);
+    }
+    return holder.ttl_ms > 0 ||
+           (write->ttl_left_ms > 0 && write->ttl_left_ms < now.ttl_ms) ||
+           owner.created_revision > write->planned_at ||
+           (lease != nullptr && lease->terms.first_revision > write->planned_at);
+}
+
 enum kv_reason operation_check(const struct kv *kv,
                                uint64_t user,
                                const struct operation *operation,
@@ -487,6 +509,9 @@ enum kv_reason operation_check(const struct kv *kv,
     if ((operation->flags & OPERATION_MUST_EXIST) != 0 &&
         items_find(&kv->items, operation->key) == NULL) {
         return REASON_KEY_MISSING;
+    }
+    if (operation->planned_at != 0 && is_plan_outdated(kv, operation)) {
+        return REASON_PLAN_OUTDATED;
     }
     if ((operation->flags & OPERATION_NO_CASCADE) != 0 &&
         would_cascade(kv, operation->key, find, request)) {

@@ -116,6 +116,10 @@ static const struct {
     [REASON_KEY_OWNS_LOCK] =
         {CS_LOCKED, "the key owns a held lock, which would end with it: unlock that "
                     "first, or send the fencing token of the lock or of this key"},
+    [REASON_PLAN_OUTDATED] =
+        {CS_NO_OWNER,
+         "the key's owner, lease or TTL is no longer the one of the revision "
+         "planned_at: ask for a new plan"},
 };
 
 enum cs_status reason_status(enum kv_reason reason)

@@ -53,6 +53,7 @@ enum kv_reason { // append only: stored responses contain these numbers
     REASON_KEY_IS_LOCK,
     REASON_KEY_IS_MARKER,
     REASON_KEY_OWNS_LOCK,
+    REASON_PLAN_OUTDATED,
     CAUSES,
 };
 

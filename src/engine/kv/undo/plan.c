@@ -10,6 +10,7 @@
 #include "engine/kv/history/deletion_size.h"
 #include "engine/kv/pace.h"
 #include "engine/kv/state.h"
+#include "engine/kv/txn/locks.h"
 #include "engine/kv/undo/target.h"
 #include "protocol/api/lock.h"
 
@@ -29,6 +30,7 @@ struct plan {
     bool has_former_owners;
     uint64_t former_work;           // of finding them, which must not shorten the page
     struct cs_buffer former_owners; // const struct item *
+    struct cs_view returning;       // the last owner that was found to return
     struct undo_page page;
     struct cs_buffer changes;
     size_t bytes;
@@ -39,15 +41,34 @@ struct plan {
 
 /* ---- one key ---- */
 
+static bool has_same_data(const struct operation *put, const struct kv_item *now)
+{
+    return now->lease == put->lease && view_compare(now->owner, put->owner) == 0 &&
+           view_compare(now->value, put->value) == 0;
+}
+
 static bool is_same(const struct wanted *wanted, const struct item *item)
 {
     if (item == NULL || wanted->state != WANTED_PRESENT) {
         return item == NULL && wanted->state == WANTED_MISSING;
     }
     const struct kv_item now = item_view(item);
-    return now.ttl_ms == wanted->put.ttl_ms && now.lease == wanted->put.lease &&
-           view_compare(now.owner, wanted->put.owner) == 0 &&
-           view_compare(now.value, wanted->put.value) == 0;
+    return now.ttl_ms == wanted->put.ttl_ms && has_same_data(&wanted->put, &now);
+}
+
+/* `operation` is OP_GET or OP_PUT. */
+static bool may(const struct plan *plan, enum op operation, struct cs_view key)
+{
+    const struct account *account = kv_account_by_id(plan->kv, plan->query->user);
+    const struct user *user = kv_user_by_id(plan->kv, plan->query->user);
+    if (account != NULL) {
+        return !kv_auth_is_enabled(plan->kv) ||
+               account_may_run(account,
+                               &(struct command){.op = {.number = operation, .key = key}},
+                               &(struct branches){0}, &(struct missing_right){0});
+    }
+    return user == NULL || user->is_admin ||
+           user_is_granted(user, key, operation == OP_PUT);
 }
 
 /* A missing key may have been created and deleted again. */
@@ -73,29 +94,57 @@ static const struct owner *find_owned(const struct plan *plan, struct cs_view ke
     return expiries_find_owner(&plan->kv->items.expiries, key);
 }
 
-/*
- * True if the key owned a marker of `consens lock`. That command stops when its key is deleted, so
- * the key would return without a holder, and only block the next one.
- */
-static bool was_lock(struct plan *plan, struct cs_view key)
+/* ---- what running processes hold (V13) ---- */
+
+/* An owner that the caller may not read counts as one with a TTL, which reveals nothing (V15). */
+static bool has_temporary_owner(const struct plan *plan, const struct kv_item *now)
 {
-    const struct cs_view seats = view_of_text(LOCK_SEATS);
-    size_t id_at = key.bytes;
-    while (id_at > 0 && key.data[id_at - 1] != '/') {
-        id_at--;
+    struct kv_item owner;
+    return now->owner.bytes > 0 &&
+           (!may(plan, OP_GET, now->owner) ||
+            (kv_get(plan->kv, now->owner, &owner) == CS_OK && owner.ttl_ms > 0));
+}
+
+/* True if the put only takes back a touch that has shortened the key's life. */
+static bool only_prolongs(const struct wanted *wanted, const struct kv_item *now)
+{
+    const uint64_t ttl_ms = wanted->put.ttl_ms;
+    return wanted->state == WANTED_PRESENT && now->created_revision <= wanted->revision &&
+           has_same_data(&wanted->put, now) && (ttl_ms == 0 || ttl_ms > now->ttl_ms);
+}
+
+/* Returns the skip for a live key that a process may hold, or else UNDO_UPDATE. */
+static enum undo_action
+spare_held(const struct plan *plan, const struct wanted *wanted, const struct item *item)
+{
+    const struct kv_item now = item_view(item);
+    if (now.lease == 0 && !has_temporary_owner(plan, &now) &&
+        (now.ttl_ms == 0 || only_prolongs(wanted, &now))) {
+        struct operation write = wanted->put;
+        write.number = wanted->state == WANTED_PRESENT ? OP_PUT : OP_DELETE;
+        const enum kv_reason lock = locks_check(plan->kv, &write, nullptr, 0);
+        return lock == REASON_NONE            ? UNDO_UPDATE
+               : lock == REASON_KEY_OWNS_LOCK ? UNDO_SKIP_OWNING
+                                              : UNDO_SKIP_TEMPORARY;
     }
-    const bool is_seat = id_at > seats.bytes && memcmp(key.data + id_at - seats.bytes,
-                                                       seats.data, seats.bytes) == 0;
-    struct cs_buffer name = {0};
-    buffer_append(&name, key.data, is_seat ? id_at - seats.bytes : key.bytes);
-    buffer_append(&name, "/" LOCK_MARKER, strlen("/" LOCK_MARKER));
-    if (is_seat) {
-        buffer_append(&name, key.data + id_at - 1, key.bytes - id_at + 1);
+    // The state of `consens apply` has no revisions, and asks only for values.
+    const bool has_value = wanted->state == WANTED_PRESENT && wanted->revision == 0 &&
+                           view_compare(now.value, wanted->put.value) == 0;
+    return has_value ? UNDO_NOTHING : UNDO_SKIP_TEMPORARY;
+}
+
+/* True if the key owned its marker. It would return without a holder, and block the next one. */
+static bool was_lock(struct plan *plan, const struct operation *put)
+{
+    if (put->ttl_ms == 0 && put->owner.bytes == 0) {
+        return false;
     }
-    struct wanted marker;
-    const bool is_found = undo_target_find(&plan->target, view_of_buffer(&name), &marker);
+    struct cs_buffer name = {};
+    struct operation marker;
+    undo_append_marker(&name, put->key);
+    const bool is_found = undo_target_had(&plan->target, view_of_buffer(&name), &marker);
     buffer_fini(&name);
-    return is_found && view_compare(marker.put.owner, key) == 0;
+    return is_found && view_compare(marker.owner, put->key) == 0;
 }
 
 /* A client of etcd's locks and elections names its key NAME/LEASE, and deletes it to resign. */
@@ -110,7 +159,9 @@ static bool was_claim(const struct operation *put)
            memcmp(put->key.data + put->key.bytes - bytes, end, bytes) == 0;
 }
 
-/* Ignores the key's owner, and the keys that its deletion would take along. */
+/* ---- the verdict ---- */
+
+/* Ignores the key's wanted owner, and the keys that its deletion would take along. */
 static enum undo_action judge_alone(struct plan *plan, const struct wanted *wanted)
 {
     const struct operation *put = &wanted->put;
@@ -124,20 +175,26 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
     if (has_changed(plan, put->key, item)) {
         return UNDO_SKIP_CHANGED;
     }
+    const enum undo_action held =
+        item != NULL ? spare_held(plan, wanted, item) : UNDO_UPDATE;
+    if (held != UNDO_UPDATE) {
+        return held;
+    }
     if (wanted->state != WANTED_PRESENT) {
         return wanted->state == WANTED_ERASED ? UNDO_SKIP_ERASED : UNDO_DELETE;
     }
     if (put->ttl_ms > 0 && put->ttl_left_ms == 0) {
         return UNDO_SKIP_EXPIRED;
     }
-    if (put->ttl_ms > 0 ? was_lock(plan, put->key) : was_claim(put)) {
+    if (lock_is_marker(put->key, put->owner) || was_lock(plan, put) || was_claim(put)) {
         return UNDO_SKIP_LOCK;
     }
     if (put->ttl_ms > 0 && plan->kv->level < LEVEL_UNDO) {
         return UNDO_SKIP_OLD_RELEASE;
     }
     if (put->lease != 0 &&
-        kv_find_lease(plan->kv, plan->query->user, put->lease, &lease) != REASON_NONE) {
+        (kv_find_lease(plan->kv, plan->query->user, put->lease, &lease) != REASON_NONE ||
+         lease.first_revision > wanted->revision)) { // another one with the same id (V14)
         return UNDO_SKIP_NO_LEASE;
     }
     if ((put->lease != 0 || put->owner.bytes > 0) && find_owned(plan, put->key) != NULL) {
@@ -153,26 +210,64 @@ static bool is_put(enum undo_action action)
 
 /* ---- owners ---- */
 
-/* True if the owner returns or has returned, or else existed for the preview and still does. */
-static bool will_have_owner(struct plan *plan, struct cs_view key)
+/* True if an undo has created the key. A page has at most UNDO_PAGE_KEYS records. */
+static bool was_restored(struct plan *plan, const struct kv_item *now)
 {
-    struct wanted owner;
-    if (undo_target_find(&plan->target, key, &owner) && owner.state == WANTED_PRESENT &&
-        owner.put.owner.bytes == 0 && owner.put.lease == 0) {
-        const enum undo_action action = judge_alone(plan, &owner);
-        if (action == UNDO_NOTHING || is_put(action)) {
-            return true;
-        }
+    const struct history *history = &plan->kv->history;
+    if (now->created_revision <= history->floor) {
+        return false;
     }
-    struct kv_item item;
-    return kv_get(plan->kv, key, &item) == CS_OK && item.owner.bytes == 0 &&
-           item.lease == 0 && item.created_revision <= plan->query->as_of;
+    uint64_t position = history_find_after(history, now->created_revision - 1);
+    const uint64_t end = smaller(history_find_after(history, now->created_revision),
+                                 position + UNDO_PAGE_KEYS);
+    while (position < end &&
+           view_compare(history_key(history, position), now->key) != 0) {
+        plan->target.work += WORK_OF_VISIT;
+        position++;
+    }
+    return position < end && history_read_old(history, position).is_restored;
 }
 
-/* True if the undo reverts the write that made this item. */
+/*
+ * True if the owner returns, or has returned as it was. A namesake with a TTL belongs to another
+ * process, even if it is equal. `now` is all 0 if the key is missing, or cannot own others.
+ */
+static bool
+returns_as_owner(struct plan *plan, struct cs_view key, const struct kv_item *now)
+{
+    struct wanted owner;
+    const bool is_covered = undo_target_find(&plan->target, key, &owner);
+    if (is_covered && owner.put.owner.bytes == 0 && owner.put.lease == 0 &&
+        is_put(judge_alone(plan, &owner))) {
+        return true;
+    }
+    struct operation past;
+    return now->version > 0 &&
+           (is_covered || now->created_revision <= plan->query->as_of) &&
+           undo_target_had(&plan->target, key, &past) && has_same_data(&past, now) &&
+           past.ttl_ms == now->ttl_ms && (now->ttl_ms == 0 || was_restored(plan, now));
+}
+
+/* True if the key's owner is still the same, or returns (V14). */
+static bool will_have_owner(struct plan *plan, const struct wanted *wanted)
+{
+    const struct cs_view key = wanted->put.owner;
+    struct kv_item now = {};
+    if (kv_get(plan->kv, key, &now) != CS_OK || now.owner.bytes > 0 || now.lease != 0) {
+        now = (struct kv_item){};
+    } else if (now.created_revision <= wanted->revision) {
+        return true;
+    }
+    if (view_compare(key, plan->returning) != 0 && returns_as_owner(plan, key, &now)) {
+        plan->returning = key;
+    }
+    return view_compare(key, plan->returning) == 0;
+}
+
+/* True if the undo reverts the write that made this item, which has an owner. */
 static bool is_reverted(const struct plan *plan, const struct kv_item *item)
 {
-    return item->modified_revision > plan->query->since &&
+    return item->ttl_ms == 0 && item->modified_revision > plan->query->since &&
            item->modified_revision <= plan->unchanged_until &&
            range_has(plan->query->range, item->key);
 }
@@ -235,23 +330,14 @@ static bool would_cascade(struct plan *plan, struct cs_view key)
     return was_owning(plan, key);
 }
 
-static bool may_write(const struct plan *plan, struct cs_view key)
-{
-    const struct account *account = kv_account_by_id(plan->kv, plan->query->user);
-    const struct user *user = kv_user_by_id(plan->kv, plan->query->user);
-    if (account != NULL) {
-        return !kv_auth_is_enabled(plan->kv) ||
-               account_may_run(account,
-                               &(struct command){.op = {.number = OP_PUT, .key = key}},
-                               &(struct branches){0}, &(struct missing_right){0});
-    }
-    return user == NULL || user->is_admin || user_is_granted(user, key, true);
-}
-
-/* Naming such an owner would have the whole page refused. A reader only previews. */
+/*
+ * The verdict must not depend on an owner that the caller may not read (V15). Naming one that it
+ * may not write would have the whole page refused; a reader only previews.
+ */
 static bool has_foreign_owner(const struct plan *plan, const struct operation *put)
 {
-    return !may_write(plan, put->owner) && may_write(plan, put->key);
+    return !may(plan, OP_GET, put->owner) ||
+           (!may(plan, OP_PUT, put->owner) && may(plan, OP_PUT, put->key));
 }
 
 static enum undo_action judge(struct plan *plan, const struct wanted *wanted)
@@ -261,8 +347,7 @@ static enum undo_action judge(struct plan *plan, const struct wanted *wanted)
         return UNDO_SKIP_OWNING;
     }
     if (is_put(action) && wanted->put.owner.bytes > 0 &&
-        (has_foreign_owner(plan, &wanted->put) ||
-         !will_have_owner(plan, wanted->put.owner))) {
+        (has_foreign_owner(plan, &wanted->put) || !will_have_owner(plan, wanted))) {
         return UNDO_SKIP_NO_OWNER;
     }
     return action;
@@ -286,6 +371,18 @@ static uint64_t count_bytes(struct cs_view key, struct cs_view value)
     return items_count_bytes(1, key.bytes + value.bytes);
 }
 
+/*
+ * A live key ends no sooner than a renewal would end it. A returning key never has its whole TTL
+ * left, by which the history tells it from a new one.
+ */
+static uint64_t time_left_after(const struct operation *put, const struct kv_item *now)
+{
+    return put->ttl_ms == 0
+               ? 0
+               : larger(smaller(put->ttl_left_ms, larger(put->ttl_ms - 1, 1)),
+                        now->ttl_ms);
+}
+
 /* False: the page is full. */
 static bool add(struct plan *plan, const struct wanted *wanted, enum undo_action action)
 {
@@ -300,6 +397,7 @@ static bool add(struct plan *plan, const struct wanted *wanted, enum undo_action
         change.revision = now.modified_revision;
         change.current = plan->query->is_confirmed ? view_of(NULL, 0) : now.value;
         change.write = wanted->put;
+        change.write.ttl_left_ms = time_left_after(&wanted->put, &now);
     } else if (action == UNDO_SKIP_NO_OWNER) {
         change.write.owner = wanted->put.owner;
     }
@@ -430,12 +528,14 @@ bool undo_plan(const struct kv *kv,
                bool *out_has_more,
                uint64_t *work)
 {
-    struct plan plan = {.kv = kv,
-                        .query = query,
-                        .unchanged_until = smaller(query->until, query->as_of),
-                        .page = {.as_of = query->as_of,
-                                 .level = kv->level,
-                                 .room_bytes = history_room(&kv->history)}};
+    struct plan plan = {
+        .kv = kv,
+        .query = query,
+        .unchanged_until = smaller(query->until, query->as_of),
+        .page = {.as_of = query->as_of,
+                 .level = kv->level,
+                 .planned_at = kv->level >= LEVEL_FIRST_TTLS ? kv->revision : 0,
+                 .room_bytes = history_room(&kv->history)}};
     const bool is_ready = prepare(&plan);
     if (is_ready) {
         fill_page(&plan);

@@ -51,7 +51,8 @@ static bool next_in_history(struct undo_target *target,
                                           .value = old->value,
                                           .ttl_ms = old->ttl_ms,
                                           .owner = old->owner,
-                                          .lease = old->lease}};
+                                          .lease = old->lease},
+                                  .revision = old->modified_revision};
     uint64_t left_ms = time_left(target, old, record.time_ms);
     if (left_ms == 0 && old->ttl_ms > 0) {
         left_ms = time_left_renewed(target, record.item.key, old);
@@ -64,8 +65,8 @@ static bool next_in_history(struct undo_target *target,
 
 static int compare_puts(const void *left, const void *right)
 {
-    return view_compare(((const struct operation *)left)->key,
-                        ((const struct operation *)right)->key);
+    return view_compare(((const struct wanted *)left)->put.key,
+                        ((const struct wanted *)right)->put.key);
 }
 
 static void sort_backup(struct undo_target *target)
@@ -80,24 +81,25 @@ static void sort_backup(struct undo_target *target)
         if (change.write.ttl_left_ms <= age_ms) {
             change.write.ttl_left_ms = 0;
         }
-        buffer_append(&target->puts, &change.write, sizeof change.write);
+        const struct wanted wanted = {WANTED_PRESENT, change.write, change.revision};
+        buffer_append(&target->puts, &wanted, sizeof wanted);
     }
     if (count > 0) {
-        qsort(target->puts.data, count, sizeof change.write, compare_puts);
+        qsort(target->puts.data, count, sizeof(struct wanted), compare_puts);
     }
     target->work += count * WORK_OF_STEP;
 }
 
 /* NULL: there is none. */
-static const struct operation *find_put(const struct undo_target *target,
-                                        struct key_cursor cursor)
+static const struct wanted *find_put(const struct undo_target *target,
+                                     struct key_cursor cursor)
 {
-    const struct operation *puts = (const void *)target->puts.data;
+    const struct wanted *puts = (const void *)target->puts.data;
     const size_t count = target->puts.bytes / sizeof *puts;
     size_t low = 0;
     for (size_t high = count; low < high;) {
         const size_t middle = low + (high - low) / 2;
-        if (key_cursor_precedes(cursor, puts[middle].key)) {
+        if (key_cursor_precedes(cursor, puts[middle].put.key)) {
             high = middle;
         } else {
             low = middle + 1;
@@ -111,18 +113,18 @@ static bool next_in_backup(struct undo_target *target,
                            struct key_cursor cursor,
                            struct wanted *out_wanted)
 {
-    const struct operation *put = find_put(target, cursor);
+    const struct wanted *put = find_put(target, cursor);
     const struct item *item = key_cursor_find_item(cursor, &target->kv->items);
     target->work += WORK_OF_STEP;
-    if (item != NULL && (put == NULL || view_compare(item_key(item), put->key) < 0)) {
-        *out_wanted = (struct wanted){WANTED_MISSING, {.key = item_key(item)}};
+    if (item != NULL && (put == NULL || view_compare(item_key(item), put->put.key) < 0)) {
+        *out_wanted = (struct wanted){.state = WANTED_MISSING, .put.key = item_key(item)};
     } else if (put != NULL) {
-        *out_wanted = (struct wanted){WANTED_PRESENT, *put};
+        *out_wanted = *put;
     }
     return item != NULL || put != NULL;
 }
 
-/* Outside its bounds, a part has only the owners of its keys. */
+/* Outside its bounds, a part has only the owners and the markers of its keys. */
 static bool is_in_part(const struct undo_query *query, struct cs_view key)
 {
     return query->backup == NULL ||
@@ -151,13 +153,16 @@ void undo_target_fini(struct undo_target *target)
     buffer_fini(&target->puts);
 }
 
+static bool next(struct undo_target *target, struct key_cursor cursor, struct wanted *out)
+{
+    return target->query->backup != NULL ? next_in_backup(target, cursor, out)
+                                         : next_in_history(target, cursor, out);
+}
+
 static bool
 next_in_range(struct undo_target *target, struct key_cursor cursor, struct wanted *out)
 {
-    const bool is_found = target->query->backup != NULL
-                              ? next_in_backup(target, cursor, out)
-                              : next_in_history(target, cursor, out);
-    return is_found && range_has(target->query->range, out->put.key);
+    return next(target, cursor, out) && range_has(target->query->range, out->put.key);
 }
 
 bool undo_target_next(struct undo_target *target,
@@ -175,4 +180,15 @@ bool undo_target_find(struct undo_target *target,
     return next_in_range(target, (struct key_cursor){BEFORE_KEY, key}, out_wanted) &&
            view_compare(out_wanted->put.key, key) == 0 &&
            (out_wanted->state != WANTED_MISSING || is_in_part(target->query, key));
+}
+
+bool undo_target_had(struct undo_target *target,
+                     struct cs_view key,
+                     struct operation *out_put)
+{
+    struct wanted wanted = {};
+    const bool is_found = next(target, (struct key_cursor){BEFORE_KEY, key}, &wanted) &&
+                          view_compare(wanted.put.key, key) == 0;
+    *out_put = wanted.put;
+    return is_found && wanted.state != WANTED_MISSING;
 }

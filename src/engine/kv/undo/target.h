@@ -15,13 +15,14 @@ enum wanted_state { WANTED_MISSING, WANTED_PRESENT, WANTED_ERASED };
 struct wanted {
     enum wanted_state state;
     struct operation put; // as in struct undo_change
+    uint64_t revision;    // that wrote it; 0: a part of a backup does not say
 };
 
 struct undo_target { // valid until the next apply, sweep or trim
     const struct kv *kv;
     const struct undo_query *query;
     struct changed_keys changed;
-    struct cs_buffer puts; // of a backup: struct operation, in key order
+    struct cs_buffer puts; // of a backup: struct wanted, in key order
     uint64_t work;
 };
 
@@ -39,5 +40,9 @@ bool undo_target_next(struct undo_target *target,
 bool undo_target_find(struct undo_target *target,
                       struct cs_view key,
                       struct wanted *out_wanted);
+/* Finds a key that was present, also outside the query's range. False: none is known. */
+bool undo_target_had(struct undo_target *target,
+                     struct cs_view key,
+                     struct operation *out_put);
 
 #endif

@@ -154,7 +154,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
     add_request(text, subject);
     if (subject->branches != NULL) {
         audit_add_steps(text, subject->branches->operations,
-                        subject->branches->total.operation_count, view_of(NULL, 0));
+                        subject->branches->total.operation_count, nullptr);
     }
     if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
         audit_add_number(text, "slot", request->snapshot_slot);
@@ -244,7 +244,7 @@ static void describe_txn(struct audit *audit, const struct response *response)
         outcome.branch = txn_branch_name(response->trace.branch);
     }
     audit_add_steps(&audit->entry, response->effect->operations,
-                    response->effect->operation_count, response->results);
+                    response->effect->operation_count, response);
     audit_add_outcome(&audit->tail, &outcome);
 }
 
@@ -253,8 +253,7 @@ static void describe_single(struct audit *audit,
                             const struct response *response)
 {
     audit_add_outcome(&audit->entry, response);
-    audit_add_effect(&audit->entry, replica_state(audit->replica), operation,
-                     &response->result);
+    audit_add_effect(&audit->entry, replica_state(audit->replica), operation, response);
 }
 
 /* A transaction has also run if its only operation has found no key. */

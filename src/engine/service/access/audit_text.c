@@ -235,12 +235,36 @@ static void add_terms(struct cs_buffer *out, const struct operation *step)
     text_append(out, (step->flags & OPERATION_KEEPS_VALUE) != 0 ? " keep_value=1" : "");
 }
 
+/* Takes the first name off the owned keys of an effect. */
+static struct cs_view take_owned(struct cs_view *rest)
+{
+    uint32_t bytes = 0;
+    memcpy(&bytes, rest->data, sizeof bytes);
+    const struct cs_view key = view_of(rest->data + sizeof bytes, bytes);
+    *rest = view_of(key.data + bytes, rest->bytes - sizeof bytes - bytes);
+    return key;
+}
+
+/* Names the keys that have ended with their owner or lease, and counts the others. */
+static void add_owned(struct entry *entry, const struct write_effect *effect)
+{
+    uint64_t left = effect->owned_count;
+    for (struct cs_view rest = effect->owned_keys; rest.bytes > 0; left--) {
+        make_room(entry, 1);
+        add_text(entry->out, " owned=", take_owned(&rest));
+    }
+    if (left > 0) {
+        audit_add_number(entry->out, "more_owned", left);
+    }
+}
+
 void audit_add_steps(struct cs_buffer *out,
                      const struct operation *steps,
                      uint32_t count,
-                     struct cs_view results)
+                     const struct response *response)
 {
     struct entry entry = entry_after(out);
+    struct cs_view results = response != nullptr ? response->results : (struct cs_view){};
     const bool has_run = results.bytes > 0;
     for (uint32_t i = 0; i < count; i++) {
         uint64_t deleted_count = take_count(&steps[i], &results);
@@ -253,6 +277,9 @@ void audit_add_steps(struct cs_buffer *out,
         if (has_run && (steps[i].number == OP_DELETE || steps[i].number == OP_CLEAR)) {
             audit_add_number(out, "count", deleted_count);
         }
+    }
+    if (response != nullptr) {
+        add_owned(&entry, response->effect);
     }
 }
 
@@ -269,6 +296,14 @@ void audit_add_deletions(struct cs_buffer *out, const struct response *response)
             break;
         }
         add_step(out, &effect->operations[i]);
+    }
+    uint64_t left = effect->owned_count;
+    for (struct cs_view rest = effect->owned_keys;
+         rest.bytes > 0 && !is_line_full(out->bytes, 1); left--) {
+        add_text(out, " owned=", take_owned(&rest));
+    }
+    if (left > 0) {
+        audit_add_number(out, "more_owned", left);
     }
 }
 
@@ -349,7 +384,7 @@ static void add_member_change(struct entry *entry, struct cs_view value)
 void audit_add_effect(struct cs_buffer *out,
                       const struct kv *kv,
                       const struct operation *operation,
-                      const struct key_result *result)
+                      const struct response *response)
 {
     struct entry entry = entry_after(out);
     if (op_changes_users(operation->number)) {
@@ -374,7 +409,8 @@ void audit_add_effect(struct cs_buffer *out,
         audit_add_number(out, "before_revision", (uint64_t)operation->amount);
     } else {
         bool creates = op_effect(operation->number) == EFFECT_CREATES;
-        add_text(out, " created=", creates ? result->value : view_of(NULL, 0));
+        add_text(out, " created=", creates ? response->result.value : view_of(NULL, 0));
         add_terms(out, operation);
+        add_owned(&entry, response->effect);
     }
 }

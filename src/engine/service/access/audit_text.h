@@ -29,17 +29,17 @@ void audit_add_outcome(struct cs_buffer *out, const struct response *response);
 
 /* The rest take `out` as the head of an entry, and separate its lines by newlines. */
 
-/* Appends the writes of a transaction. `results` is empty if it has not run. */
+/* Appends the writes of a transaction. `response` is NULL if it has not run. */
 void audit_add_steps(struct cs_buffer *out,
                      const struct operation *steps,
                      uint32_t count,
-                     struct cs_view results);
+                     const struct response *response);
 /* Appends what an applied operation has done beyond audit_add_operation(). */
 void audit_add_effect(struct cs_buffer *out,
                       const struct kv *kv,
                       const struct operation *operation,
-                      const struct key_result *result);
-/* Appends the operations that have deleted keys, as far as they fit into one line. */
+                      const struct response *response);
+/* Appends the operations that have deleted keys, and the owned keys, as far as one line allows. */
 void audit_add_deletions(struct cs_buffer *out, const struct response *response);
 
 #endif
