@@ -10,6 +10,7 @@
 #include "sim/patience.h"
 #include "sim/restores.h"
 #include "sim/shrink.h"
+#include "sim/sleeps.h"
 #include "sim/slow_disks.h"
 #include "sim/slow_links.h"
 #include "sim/starts.h"
@@ -40,6 +41,7 @@ enum {
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
     SLOW_EVERY = 11,     // seeds: they run the world of slow disks after their own
     LINKS_EVERY = 9,     // seeds: they run the world of slow links after their own
+    SLEEPS_EVERY = 17,   // seeds: they run the world of long sleeps after their own
     OUTAGES_EVERY = 4,   // seeds: they run the world of outages after their own
     TOLERANCE_EVERY = 3, // seeds: they test the claims of the status after their own
     HEARTBEATS_EVERY = 10, // seeds: they run one more world, with another heartbeat
@@ -54,6 +56,7 @@ static const struct later_world {
     {"--slow-disks", SLOW_EVERY, slow_disks_run},
     {"--restores", RESTORES_EVERY, restores_run},
     {"--slow-links", LINKS_EVERY, slow_links_run},
+    {"--sleeps", SLEEPS_EVERY, sleeps_run},
     {"--outages", OUTAGES_EVERY, outages_run},
     {"--tolerance", TOLERANCE_EVERY, tolerance_run},
     {"--heartbeats", HEARTBEATS_EVERY, heartbeats_run},
@@ -114,6 +117,7 @@ static const char usage[] =
     "  --members        only the world of changing members, in every seed\n"
     "  --slow-disks     only the world of slow disks, in every seed\n"
     "  --slow-links     only the world of slow links, in every seed\n"
+    "  --sleeps         only the world of long sleeps, in every seed\n"
     "  --outages        only the world of outages, in every seed\n"
     "  --tolerance      only the world that tests the status, in every seed\n"
     "  --starts         only the world of starts, which runs only with this flag\n"
