@@ -239,7 +239,7 @@ groups:
       - alert: ConsensHistoryCut
         expr: max by (namespace, job, cluster, user) (consens_history_cut) > 0
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: info}
         annotations:
           summary: >-
             The history is shorter than its retention{{ with $labels.user }}, mostly because of the user {{ . }}{{ end }}.

@@ -5,15 +5,14 @@
 #include "sim/world.h"
 
 #include "base/check.h"
-#include "base/limits.h"
 #include "engine/kv/records/record.h"
-#include "node/start/history_file.h"
+#include "node/start/history_load.h"
 #include "node/start/state_file.h"
 
 #include <stdlib.h>
 
 enum {
-    CALLS_OF_A_SNAPSHOT = 24, // about, with all that follows from it
+    CALLS_OF_A_SNAPSHOT = 36, // about, with all that follows from it
     POWER_PERMILLE = 600,     // else only the process ends
     ORDER_US = 50,            // at least
 };
@@ -74,12 +73,24 @@ static void plan_end(struct world *world, struct node *node)
                 node->index, ++node->keeping.number);
 }
 
+/* The node may then give up the files of its history (S16). */
+static void note_shortage(struct node *node, uint32_t notice_kind)
+{
+    node->keeping.pasts.was_short |= node->log.is_disk_full || node->log.is_out_of_room ||
+                                     sim_disk_has_failed(node->disk) ||
+                                     notice_kind == NOTICE_ABORTED;
+}
+
 void keeping_order(struct world *world,
                    struct node *node,
                    const struct snapshot_order *order)
 {
     struct keeping *keeping = &node->keeping;
     CHECK(keeping->count < KEEPER_ORDERS_MAX);
+    note_shortage(node, 0);
+    if (order->kind == ORDER_BEGIN) {
+        pasts_note_snapshot(&keeping->pasts, node->replica);
+    }
     struct keeping_item *item = nth(keeping, keeping->count++);
     item->order = *order;
     item->data.bytes = 0;
@@ -145,9 +156,11 @@ trace(const struct world *world, const struct node *node, const struct keeping_i
         [ORDER_FINISH] = "durable",  [ORDER_COPY] = "copied",
         [ORDER_CHECK] = "checked",   [ORDER_ABANDON] = "abandoned",
         [ORDER_READ] = "read",       [ORDER_MEASURE] = "measured",
-        [ORDER_VERIFY] = "verified",
+        [ORDER_VERIFY] = "verified", [ORDER_HISTORY] = "history",
     };
-    bool is_given_up = item->notice.kind == NOTICE_ABORTED;
+    bool is_given_up =
+        item->notice.kind == NOTICE_ABORTED ||
+        (item->notice.kind == NOTICE_HISTORY && item->notice.message[0] != '\0');
     TRACE(world, node, "snapshot of slot %llu: %s %llu",
           (unsigned long long)item->order.slot,
           is_given_up ? item->notice.message : orders[item->order.kind],
@@ -163,6 +176,7 @@ void keeping_end_order(struct world *world, struct node *node, uint64_t number)
     keeping_may_crash(world, node);
     const struct keeping_item *item = carry_out(keeping);
     const struct snapshot_notice *notice = &item->notice;
+    note_shortage(node, notice->kind);
     report_hash(world, (uint64_t)notice->kind << 32 ^ notice->slot);
     if (keeping_has_crashed(world, node, "as it keeps a snapshot")) {
         return;
@@ -197,7 +211,28 @@ void keeping_deliver(struct node *node, uint64_t now_ms)
 
 /* ---- a process begins and ends ----------------------------------------------------- */
 
-void keeping_begin(struct node *node, struct kv **kv)
+static void load_history(struct world *world, struct node *node)
+{
+    struct pasts *pasts = &node->keeping.pasts;
+    if (world->phase == PHASE_SAFETY && world->swarm.fault_weight[FAULT_DAMAGE] > 0 &&
+        pasts_maybe_damage(pasts, node->disk)) {
+        TRACE(world, node, "damage in a file of its history");
+    }
+    history_load_replica(&node->files, node->replica);
+    if (sim_disk_is_off(node->disk)) {
+        return; // the power has failed, so this run ends at its next call
+    }
+    const struct pasts_verdict verdict = pasts_judge(pasts, node->replica);
+    if (verdict.rule != nullptr) {
+        report_fail(world, verdict.rule, node, replica_applied(node->replica), NO_BALLOT,
+                    "%s", verdict.why.text);
+    }
+    world->stats->histories_loaded += verdict.is_loaded;
+    world->stats->histories_lost += verdict.is_lost;
+    world->stats->erasures_loaded += verdict.erased_count;
+}
+
+void keeping_begin(struct world *world, struct node *node, struct kv **kv)
 {
     struct keeping *keeping = &node->keeping;
     keeping->files = node->files;
@@ -206,18 +241,7 @@ void keeping_begin(struct node *node, struct kv **kv)
     if (*kv != NULL) {
         replica_load(node->replica, kv);
     }
-    const struct history_anchor anchor = history_file_anchor(node->replica);
-    (void)history_file_load(&node->files, replica_loaded_state(node->replica), &anchor,
-                            LIMIT_HISTORY_BYTES);
-}
-
-static void save_history(const struct node *node)
-{
-    const struct history_saving saving = {.anchor = history_file_anchor(node->replica),
-                                          .until_ms = UINT64_MAX,
-                                          .block_bytes = 2000};
-    (void)history_file_save(&node->files, kv_history(replica_state(node->replica)),
-                            &saving);
+    load_history(world, node);
 }
 
 /* The process exits by itself: its keeper first does what was ordered. */
@@ -228,10 +252,6 @@ void keeping_finish(struct node *node)
         (void)carry_out(keeping);
     }
     snapshot_worker_destroy(&keeping->keeper);
-    if (replica_halt(node->replica) == PAXOS_HALT_NONE) {
-        save_history(
-            node); // also before a peer's snapshot is installed, which makes it stale
-    }
 }
 
 static int keep_file(void *context, const char *name)
@@ -245,6 +265,7 @@ static int keep_file(void *context, const char *name)
 void keeping_close(struct node *node)
 {
     struct keeping *keeping = &node->keeping;
+    pasts_note_end(&keeping->pasts, node->replica);
     keeping->files.remove_file = keep_file;
     snapshot_worker_destroy(&keeping->keeper);
     keeping->first = keeping->done = keeping->count = 0;
@@ -253,6 +274,7 @@ void keeping_close(struct node *node)
 
 void keeping_fini(struct keeping *keeping)
 {
+    pasts_fini(&keeping->pasts);
     for (uint32_t i = 0; i < KEEPER_ORDERS_MAX; i++) {
         buffer_fini(&keeping->items[i].data);
     }
@@ -330,6 +352,7 @@ void keeping_adopt(struct world *world, struct node *node, const struct wal_base
 {
     struct random *random = &world->snapshot_random;
     node->next_base = *base;
+    node->keeping.pasts.has_reason = true;
     if (world->phase == PHASE_SAFETY && random_permille(random, 100)) {
         sim_disk_crash_after(node->disk, random_below(random, 8));
     }

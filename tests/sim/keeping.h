@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "engine/kv/kv.h"
 #include "engine/snapshot/worker.h"
+#include "sim/pasts.h"
 
 struct node;
 struct world;
@@ -30,6 +31,7 @@ struct keeping { // of snapshots
     uint32_t done; // so many orders; their notices wait to be taken
     uint32_t count;
     uint64_t number; // of the last order begun, in all lives
+    struct pasts pasts;
 };
 
 /* A start: the state of the log's base, or NULL if it is lost. False: the start ends here. */
@@ -38,7 +40,7 @@ bool keeping_load(struct world *world,
                   const struct wal_recovery *recovery,
                   struct kv **out_kv);
 /* Gives the replica that state, if there is one, and its saved history. */
-void keeping_begin(struct node *node, struct kv **kv);
+void keeping_begin(struct world *world, struct node *node, struct kv **kv);
 void keeping_order(struct world *world,
                    struct node *node,
                    const struct snapshot_order *order);

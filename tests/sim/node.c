@@ -75,6 +75,7 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
     node->files = sim_disk_files(node->disk);
     shadow_clear(&node->shadow);
     auditing_reset(node);
+    pasts_reset(&node->keeping.pasts, world->seed, node->index);
     node->clock = (struct sim_clock){0};
     clock_reset(world, node);
     node->log.slowness = 1;
@@ -220,7 +221,7 @@ void node_start(struct world *world, struct node *node)
     make_service(world, node, &recovery);
     node->is_up = true;
     node->stop_until_ms = NEVER;
-    keeping_begin(node, &kv);
+    keeping_begin(world, node, &kv);
     auditing_note_loaded(node);
     if (!replay_log(world, node, &recovery)) {
         return;

@@ -85,6 +85,9 @@ static void print_snapshots(const struct stats *stats)
     row("snapshot", "given up", stats->snapshots_given_up);
     row("snapshot", "loaded", stats->snapshots_loaded);
     row("snapshot", "healed", stats->snapshots_healed);
+    row("history", "loaded", stats->histories_loaded);
+    row("history", "lost", stats->histories_lost);
+    row("history", "erased", stats->erasures_loaded);
     row("snapshot", "lost", stats->snapshots_lost);
     row("snapshot", "from peers", stats->snapshots_pulled);
     row("snapshot", "logs cut", stats->cuts);

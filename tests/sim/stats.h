@@ -88,6 +88,9 @@ struct stats {
     uint64_t snapshots_given_up;
     uint64_t snapshots_loaded; // by starts
     uint64_t snapshots_healed; // ... though a part was damaged
+    uint64_t histories_loaded; // whole, and not empty
+    uint64_t histories_lost;
+    uint64_t erasures_loaded;  // records without their erased value
     uint64_t snapshots_lost;   // starts without a state
     uint64_t snapshots_pulled; // from peers
     uint64_t cuts;             // of logs

@@ -108,6 +108,10 @@ static void print_snapshots(const struct stats *stats)
     line("snapshot", "loaded", stats->snapshots_loaded, "must", "by a start");
     line("snapshot", "healed", stats->snapshots_healed, "must", "by a start");
     line("snapshot", "lost", stats->snapshots_lost, "must", "found by a start");
+    line("history", "loaded", stats->histories_loaded, "must", "whole, by a start");
+    line("history", "lost", stats->histories_lost, "must", "reported by a start");
+    line("history", "erased", stats->erasures_loaded, "must",
+         "records loaded by a start");
     line("snapshot", "restored", stats->restored_clusters, "must",
          "a cluster that served");
     line("snapshot", "restored-again", stats->restored_beside, "must",

@@ -68,6 +68,34 @@ static void the_sizes_in_the_manual_are_enough(void **state)
     }
 }
 
+/* Even while the log has all of its share, and the snapshots own their reserves. */
+static void the_volume_of_the_manual_has_room_for_the_history(void **)
+{
+    for (uint64_t bytes = 0; bytes < MIB * MIB; bytes += bytes / 3 + 100000) {
+        const uint64_t history_bytes = 64 * MIB + bytes / 4;
+        struct budget_facts facts =
+            empty_node(5 * bytes + 500000000 + 3 * history_bytes, 64 * MIB);
+        facts.state_bytes = facts.base_bytes = bytes;
+        const struct replica_budget first = budget_of(&facts);
+        facts.log_bytes = first.log_bytes_max;
+        facts.base_file_bytes = first.reserve_bytes;
+        facts.snapshot_file_bytes = 2 * first.reserve_bytes;
+        assert_true(budget_of(&facts).history_bytes_max >= 3 * history_bytes);
+    }
+}
+
+static void the_history_leaves_the_next_snapshot_and_segments_their_space(void **)
+{
+    for (uint64_t capacity = 200 * MIB; capacity < 2000 * MIB; capacity += 50 * MIB) {
+        struct budget_facts facts = empty_node(capacity, 40 * MIB);
+        facts.state_bytes = facts.base_bytes = facts.snapshot_file_bytes = 20 * MIB;
+        const struct replica_budget budget = budget_of(&facts);
+        assert_true(budget.history_bytes_max + 3 * facts.segment_bytes +
+                        facts.base_bytes + budget.snapshot_bytes <=
+                    capacity);
+    }
+}
+
 static void a_small_volume_takes_a_small_state_and_a_tiny_one_none(void **state)
 {
     (void)state;
@@ -225,6 +253,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_state_at_its_limit_leaves_space_for_two_snapshots_and_the_log),
         cmocka_unit_test(the_sizes_in_the_manual_are_enough),
+        cmocka_unit_test(the_volume_of_the_manual_has_room_for_the_history),
+        cmocka_unit_test(the_history_leaves_the_next_snapshot_and_segments_their_space),
         cmocka_unit_test(a_small_volume_takes_a_small_state_and_a_tiny_one_none),
         cmocka_unit_test(a_node_that_others_crowd_keeps_its_segments_and_sets_no_limit),
         cmocka_unit_test(a_start_gives_up_the_segments_that_crowd_the_snapshot),

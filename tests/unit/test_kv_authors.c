@@ -268,7 +268,8 @@ static void check_save(struct authors_run *run)
 static void check_history(void)
 {
     const struct history *history = &kv->history;
-    struct history_span span = history_span_before(history, history->end, SIZE_MAX);
+    struct history_span span =
+        history_span_between(history, history->first, history->end, SIZE_MAX);
     struct cs_buffer packed = {0};
     struct cs_buffer newest = {0};
     const struct cs_view name =

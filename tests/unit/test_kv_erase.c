@@ -128,7 +128,8 @@ static void a_saved_history_stays_erased(void **state)
     struct cs_buffer bytes = {0};
     const struct history *history = kv_history(kv);
     apply(OP_ERASE, "b", "");
-    const struct history_span span = history_span_before(history, history->end, SIZE_MAX);
+    const struct history_span span =
+        history_span_between(history, history->first, history->end, SIZE_MAX);
     history_pack(history, &span, buffer_extend(&bytes, span.bytes));
     history_unpack_begin(kv, 0);
     assert_true(history_unpack(kv, view_of_buffer(&bytes), 0, kv_revision(kv)));

@@ -264,8 +264,8 @@ static void a_saved_history_knows_its_gap(void **state)
     struct kv *kv = replica_at(0)->kv;
     for (uint64_t revision = END; revision < END + 2; revision = put(0)) {
         struct cs_buffer records = {0};
-        const struct history_span span =
-            history_span_before(&kv->history, kv->history.end, SIZE_MAX);
+        const struct history_span span = history_span_between(
+            &kv->history, kv->history.first, kv->history.end, SIZE_MAX);
         history_pack(&kv->history, &span, buffer_extend(&records, span.bytes));
         history_unpack_begin(kv, span.floor);
         kv->history.jump_end = 0;

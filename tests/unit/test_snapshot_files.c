@@ -129,6 +129,7 @@ static void only_the_exact_name_is_a_saved_history(void **state)
     cs_slot slot = 0;
     assert_true(snapshot_parse_history_name("history-0000000012", &slot));
     assert_int_equal(slot, 12);
+    assert_true(snapshot_parse_history_name("prepare-history", &slot) && slot == 0);
     assert_false(snapshot_parse_history_name("history-12", &slot));
     assert_false(snapshot_parse_history_name("history-0000000012.bak", &slot));
     assert_false(snapshot_parse_history_name("history-0000000000", &slot));

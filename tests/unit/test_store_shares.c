@@ -482,7 +482,7 @@ static void cut_the_history(void)
             (struct history_limits){.bytes_max = 100000, .retention_ms = 60000});
     }
     for (int i = 0; i < 20; i++) {
-        assert_false(i < 5 && shows(secure.leader, "root", OP_STATUS, "history is full"));
+        assert_false(i < 5 && shows(secure.leader, "root", OP_STATUS, "history_cut_by"));
         (void)await(send_put(secure.leader, "logs", "logs/x", LARGE_BYTES));
         for (int k = 0; k < 4; k++) { // more changes, but small ones
             assert_int_equal(put_new("web", 1), CS_CREATED);
@@ -491,14 +491,13 @@ static void cut_the_history(void)
     nodes_run(secure.nodes, 200);
 }
 
-static void every_node_names_the_writer_that_cuts_the_history(void **)
+static void a_full_history_names_its_heaviest_writer_but_is_no_warning(void **)
 {
     secure_add("logs", "{'write':['logs/']}");
     cut_the_history();
     for (uint32_t seat = 0; seat < 3; seat++) {
-        assert_true(shows(seat, "root", OP_STATUS, "The user logs has caused about"));
         assert_true(shows(seat, "root", OP_STATUS, "\"history_cut_by\":\"logs\""));
-        assert_true(shows(seat, "root", OP_STATUS, "\"health\":\"degraded\""));
+        assert_true(shows(seat, "root", OP_STATUS, "\"warnings\":[]"));
         assert_true(
             shows(seat, "root", OP_METRICS, "\nconsens_history_cut{user=\"logs\"} 1\n"));
     }
@@ -510,7 +509,7 @@ static void a_caller_without_a_credential_sees_no_names(void **)
     cut_the_history();
     assert_int_equal(fill("logs"), CS_MEMORY_FULL);
     secure_set_mode(SERVICE_MIXED, false);
-    assert_true(shows(secure.leader, NULL, OP_STATUS, "history is full"));
+    assert_true(shows(secure.leader, NULL, OP_METRICS, "\nconsens_history_cut 1\n"));
     assert_true(shows(secure.leader, NULL, OP_STATUS, "nearly full"));
     assert_false(shows(secure.leader, NULL, OP_STATUS, "logs"));
     assert_false(shows(secure.leader, NULL, OP_METRICS, "\"logs\""));
@@ -542,7 +541,7 @@ int main(void)
         SECURE_TEST(undecided_writes_count_after_their_timeout),
         SECURE_TEST(a_forwarded_frame_gets_each_refusal_by_its_cause),
         SECURE_TEST(the_status_lists_the_largest_teams_and_those_near_their_quota),
-        SECURE_TEST(every_node_names_the_writer_that_cuts_the_history),
+        SECURE_TEST(a_full_history_names_its_heaviest_writer_but_is_no_warning),
         SECURE_TEST(a_caller_without_a_credential_sees_no_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

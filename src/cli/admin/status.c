@@ -258,6 +258,10 @@ static void print_reach(const json_t *status)
                      oldest > 0 ? oldest : 1, has_time ? ", by time to " : "",
                      has_time ? local_time_format(time_s).text : "");
     }
+    const char *loss = json_string_value(json_object_get(status, "history_lost"));
+    if (loss != nullptr) {
+        terminal_say(stdout, "Note: %s.\n", loss);
+    }
 }
 
 static void add_size(const char *before, const json_t *bytes, struct cs_buffer *line)

@@ -128,6 +128,20 @@ static void plan_reserve(const struct budget_facts *facts, struct replica_budget
         factor * (budget->ready_count + budget->ready_count / GROWTH_PART);
 }
 
+/* The history gets the space that the next snapshot and the log's next segments leave (S16). */
+static uint64_t find_history_max(const struct budget_facts *facts,
+                                 const struct replica_budget *budget)
+{
+    uint64_t files = facts->log_bytes + facts->ready_bytes;
+    uint64_t ahead =
+        larger(facts->ready_bytes, budget->ready_count * facts->segment_bytes);
+    uint64_t log =
+        smaller(facts->log_bytes + ahead, budget->log_bytes_max) + facts->segment_bytes;
+    uint64_t snapshots = larger(facts->snapshot_file_bytes,
+                                find_base_bytes(facts) + budget->snapshot_bytes);
+    return minus(facts->capacity_bytes, larger(log, files) + snapshots);
+}
+
 struct replica_budget budget_of(const struct budget_facts *facts)
 {
     uint64_t capacity = facts->capacity_bytes;
@@ -157,6 +171,7 @@ struct replica_budget budget_of(const struct budget_facts *facts)
     bool is_log_long =
         facts->log_count > 1 && facts->log_bytes > budget.log_bytes_max / 2;
     plan_reserve(facts, &budget);
+    budget.history_bytes_max = find_history_max(facts, &budget);
     budget.wants_snapshot = is_log_long || facts->base_bytes > largest ||
                             facts->base_bytes / 2 > next ||
                             spares_is_excess(facts->base_bytes, budget.reserve_bytes_max);

@@ -1,6 +1,7 @@
 /*
- * budget.h - divides a volume among two snapshots and the log, so that a node can always write its
- * next snapshot and compact its log (S10). This is only the arithmetic; space.c measures and acts.
+ * budget.h - divides a volume among two snapshots, the log and the history, so that a node can
+ * always write its next snapshot and compact its log (S10). This is only the arithmetic; space.c
+ * measures and acts.
  *
  * Thread: any.
  */
@@ -35,6 +36,7 @@ struct replica_budget {
     uint64_t ready_max;       // ... and to give up beyond this
     uint64_t reserve_bytes;   // to own for each of two snapshots (W9) ...
     uint64_t reserve_bytes_max; // ... and to give up beyond this
+    uint64_t history_bytes_max; // for the history's files (S16)
     uint64_t snapshot_bytes;    // upper bound for a snapshot of the current state
     uint64_t needed_bytes;      // the smallest capacity for the current state
     bool wants_snapshot;        // a snapshot would free space that is needed soon

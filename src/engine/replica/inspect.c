@@ -169,6 +169,11 @@ struct replica_storage replica_storage_of(const struct replica *replica)
     };
 }
 
+const struct history_chain *replica_history_chain(const struct replica *replica)
+{
+    return &replica->saving.history;
+}
+
 uint32_t replica_too_old(const struct replica *replica)
 {
     return replica->members.too_old;

@@ -221,7 +221,7 @@ struct replica_storage {
     cs_slot snapshot_slot;   // of the last snapshot; 0: there is none
     uint64_t snapshot_bytes; // 0: unknown
     uint64_t snapshot_ms;    // when it was finished; 0: before this start
-    uint64_t history_bytes;  // of the file that an earlier run has saved
+    uint64_t history_bytes;  // of the history's files
     bool is_saving;
     bool is_saving_paused; // after a failure
     cs_slot receive_slot;  // of the snapshot that is being received; 0: none
@@ -233,10 +233,11 @@ struct replica_storage {
 struct replica_storage replica_storage_of(const struct replica *replica);
 /* True while the log or the snapshot may hold a value that was erased (S17). */
 bool replica_owes_erasure(const struct replica *replica);
-/* The free disk space that a saved history must leave (S10). UINT64_MAX: the disk is full. */
+/* The free disk space that optional files must leave (S10). UINT64_MAX: the disk is full. */
 uint64_t replica_reserve_bytes(const struct replica *replica);
 /* The snapshot from which a start would continue, once the log has taken all orders. */
-struct wal_base replica_next_base(const struct replica *replica, uint64_t *out_revision);
+struct wal_base replica_next_base(const struct replica *replica);
+const struct history_chain *replica_history_chain(const struct replica *replica);
 
 /* ---- faults ---- */
 

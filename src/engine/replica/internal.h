@@ -15,6 +15,7 @@
 #include "engine/replica/catch_up.h"
 #include "engine/replica/checkpoints.h"
 #include "engine/replica/chores.h"
+#include "engine/replica/history_chain.h"
 #include "engine/replica/inflight.h"
 #include "engine/replica/learner_admission.h"
 #include "engine/replica/liveness.h"
@@ -291,7 +292,7 @@ enum save_stage {
     SAVE_NONE = 0,
     SAVE_WALKING,    // through the state, one slice per turn
     SAVE_WRITING,    // the worker has all records; the file is not durable yet
-    SAVE_DURABLE,    // the log can be compacted once nobody needs the previous snapshot
+    SAVE_DURABLE,    // compaction waits for the history's file, and for readers
     SAVE_COMPACTING, // set_base() was called
 };
 
@@ -320,7 +321,7 @@ struct saving {
     uint64_t fetching_until_ms[PAXOS_MEMBERS_MAX]; // the member reads the log from disk
     uint64_t backup_from_ms;                       // backups read the last snapshot
     uint64_t backup_until_ms;
-    uint64_t durable_ms; // when the snapshot in progress became durable
+    uint64_t durable_ms; // when the snapshot in progress and its history became durable
     struct catch_up catch_up;
     // The last snapshot, which a restart loads.
     struct wal_base base; // slot 0: none
@@ -331,6 +332,7 @@ struct saving {
     cs_slot first_slot;  // wal_first_slot()
     bool is_flawed;      // it is damaged, or a file has vanished, so it must be replaced
     char damage[SNAPSHOT_ERROR_BYTES]; // why a restart could not load it; or ""
+    struct history_chain history;
     // Back-pressure: the last sync of the log, while it is withheld from the core.
     struct paxos_event sync;
     uint64_t sync_until_ms; // it is reported then at the latest; 0: none is withheld
@@ -390,6 +392,8 @@ void space_note_compacted(struct replica *replica);
 bool space_fits_snapshot(const struct replica *replica, uint64_t bytes);
 /* The size that the log's share lets its records reach; 0 if the capacity is unknown. */
 uint64_t space_log_room(const struct replica *replica);
+/* The space that the history's files may take (S16). */
+uint64_t space_history_room(const struct replica *replica);
 /* False if the volume needs a snapshot that is due without delay. */
 bool space_allows_delay(const struct replica *replica);
 /* True if the log is out of space, so that readers may no longer delay compaction. */

@@ -126,6 +126,7 @@ void replica_destroy(struct replica **replica_slot)
     payloads_fini(&replica->payloads);
     kv_destroy(&replica->kv);
     buffer_fini(&replica->saving.records);
+    history_chain_fini(&replica->saving.history);
     output_fini(&replica->output);
     members_fini(&replica->members);
     free(replica->core_memory);
@@ -161,6 +162,11 @@ struct kv *replica_loaded_state(struct replica *replica)
     bool is_loaded =
         replica->applied > 0 && replica->applied == replica->saving.base.slot;
     return is_loaded && !has_restored_base(replica) ? replica->kv : NULL;
+}
+
+struct history_chain *replica_loaded_chain(struct replica *replica)
+{
+    return &replica->saving.history;
 }
 
 void replica_note_snapshot(struct replica *replica,
@@ -392,6 +398,8 @@ void replica_on_snapshot(struct replica *replica,
         sender_take_verdict(replica, notice);
     } else if (notice->kind == NOTICE_SPACE) {
         space_take_notice(replica, notice);
+    } else if (notice->kind == NOTICE_HISTORY) {
+        history_chain_take_notice(&replica->saving.history, notice);
     } else if (notice->cookie != 0) {
         saves_take_notice(replica, notice);
     } else {

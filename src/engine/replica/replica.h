@@ -145,6 +145,8 @@ void replica_hold_changes(struct replica *replica,
 void replica_load(struct replica *replica, struct kv **kv);
 /* That state, to fill its history before the replay. NULL: there is none, or a restore wrote it. */
 struct kv *replica_loaded_state(struct replica *replica);
+/* To list the files from which that history came. */
+struct history_chain *replica_loaded_chain(struct replica *replica);
 /* Records the size of that snapshot's file. One that needed repairs is replaced soon. */
 void replica_note_snapshot(struct replica *replica,
                            uint64_t file_bytes,

@@ -2,8 +2,8 @@
  * saves.c - takes snapshots of this node's state, so that the log can be compacted.
  *
  * A walk through the state runs in slices, one per turn (engine/kv/records/save.h). The snapshot
- * worker writes the file (engine/snapshot/worker.h). Once that is durable, the log is compacted up
- * to it (wal_set_base()).
+ * worker writes the file (engine/snapshot/worker.h). Once that and the history's file are durable
+ * (history_chain.h), the log is compacted up to it (wal_set_base()).
  */
 #include "base/check.h"
 #include "base/extremes.h"
@@ -21,6 +21,7 @@ enum {
     WALK_BYTES_PER_MS = 16 * 1024,         // takes a twentieth of the time
     WALK_PER_LOG_BYTE = 3,                 // so that the log does not outgrow the walk
     ORDER_BYTES = 1024 * 1024,             // of one order
+    HISTORY_BLOCK_BYTES = 512 * 1024,      // packed in one turn
     UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024, // the walk waits for the disk
     RETRY_MS = 10 * 1000,                  // after a full disk
     RETRY_SOON_MS = 1000,         // ... if a peer or the log is blocked without it
@@ -256,9 +257,13 @@ bool saves_is_outrun(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
     uint64_t grown_bytes = saving->log_bytes - saving->log_bytes_at_begin;
-    uint64_t allowed_bytes = replica->settings.snapshot_log_bytes / 2 +
-                             saving->ordered_bytes / WALK_PER_LOG_BYTE;
-    return (saving->stage == SAVE_WALKING || saving->unwritten_bytes > 0) &&
+    bool writes_history = history_chain_is_writing(&saving->history);
+    uint64_t done_bytes =
+        saving->ordered_bytes + (writes_history ? saving->history.written_bytes : 0);
+    uint64_t allowed_bytes =
+        replica->settings.snapshot_log_bytes / 2 + done_bytes / WALK_PER_LOG_BYTE;
+    return (saving->stage == SAVE_WALKING || saving->unwritten_bytes > 0 ||
+            writes_history) &&
            grown_bytes > allowed_bytes && grown_bytes > find_earned_bytes(replica);
 }
 
@@ -344,6 +349,33 @@ uint64_t saves_next_ms(const struct replica *replica, bool is_busy)
         return saving->sync_until_ms != 0 ? saving->sync_until_ms : UINT64_MAX;
     }
     return replica->now_ms + (slice_bytes(replica, is_busy) > 0 ? 0 : 1);
+}
+
+/* ---- the history ---- */
+
+static void plan_history(struct replica *replica)
+{
+    const struct snapshot_head *head = &replica->saving.head;
+    const struct history_anchor anchor = {head->cluster_id, head->slot, head->chain,
+                                          head->revision};
+    history_chain_extend(&replica->saving.history, kv_history(replica->kv), &anchor);
+}
+
+/* Tests that send snapshots in small parts get small blocks, too. */
+static void save_history(struct replica *replica)
+{
+    const uint64_t part_bytes = replica->settings.snapshot_part_bytes;
+    const struct chain_limits limits = {
+        .disk_bytes = space_history_room(replica),
+        .block_bytes = part_bytes > 0 ? part_bytes / 8 : HISTORY_BLOCK_BYTES};
+    struct snapshot_order order;
+    if (history_chain_is_writing(&replica->saving.history)) {
+        replica->saving.durable_ms = replica->now_ms;
+    }
+    while (history_chain_next_order(&replica->saving.history, kv_history(replica->kv),
+                                    &limits, &order)) {
+        replica->callbacks.order_snapshot(replica->callbacks.context, &order);
+    }
 }
 
 /* ---- peers that catch up ---- */
@@ -537,12 +569,11 @@ static void compact_log(struct replica *replica)
     replica->callbacks.set_base(replica->callbacks.context, &base);
 }
 
-struct wal_base replica_next_base(const struct replica *replica, uint64_t *out_revision)
+struct wal_base replica_next_base(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
-    bool is_ordered = saving->stage == SAVE_COMPACTING;
-    *out_revision = is_ordered ? saving->head.revision : saving->base_revision;
-    return is_ordered ? snapshot_base_of(&saving->head) : saving->base;
+    return saving->stage == SAVE_COMPACTING ? snapshot_base_of(&saving->head)
+                                            : saving->base;
 }
 
 void saves_note_compacted(struct replica *replica)
@@ -559,6 +590,7 @@ void saves_note_compacted(struct replica *replica)
     saving->base_ms = replica->now_ms;
     saving->log_bytes -= saving->log_bytes_at_begin;
     replica->stats.snapshots++;
+    history_chain_note_compacted(&saving->history);
     space_note_compacted(replica);
 }
 
@@ -598,6 +630,7 @@ void saves_take_notice(struct replica *replica, const struct snapshot_notice *no
         saving->head = notice->head;
         saving->stage = SAVE_DURABLE;
         saving->durable_ms = replica->now_ms;
+        plan_history(replica);
     } else if (notice->kind == NOTICE_ABORTED) {
         const struct replica_budget *budget = &replica->space.budget;
         bool is_urgent = budget->wants_snapshot && !budget->is_crowded;
@@ -625,7 +658,9 @@ void saves_flush(struct replica *replica, bool is_busy)
     } else if (replica->saving.records.bytes >= ORDER_BYTES) {
         send_records(replica); // old values that writes have saved
     }
-    if (replica->saving.stage == SAVE_DURABLE) {
+    save_history(replica);
+    if (replica->saving.stage == SAVE_DURABLE &&
+        !history_chain_is_writing(&replica->saving.history)) {
         compact_log(replica);
     }
 }

@@ -104,7 +104,6 @@ void space_flush(struct replica *replica)
         const struct snapshot_order measure = {
             .kind = ORDER_MEASURE,
             .slot = replica->saving.base.slot,
-            .bytes = replica_reserve_bytes(replica),
             .reserve_bytes = space->budget.reserve_bytes,
             .reserve_bytes_max =
                 may_free_reserve(replica) ? space->budget.reserve_bytes_max : 0,
@@ -211,6 +210,19 @@ uint64_t space_log_room(const struct replica *replica)
     // The log's first and last segments are only partly in use.
     return minus(replica->space.budget.log_bytes_max,
                  2 * replica->settings.segment_bytes);
+}
+
+/* A per-user quota shows only in a snapshot or a segment that fails within the budget. */
+uint64_t space_history_room(const struct replica *replica)
+{
+    const struct space *space = &replica->space;
+    bool is_log_refused =
+        !replica->has_space && space->usage.log_bytes + replica->settings.segment_bytes <=
+                                   space->budget.log_bytes_max;
+    if (is_log_refused || replica->snapshot_error[0] != '\0') {
+        return 0;
+    }
+    return space->capacity_bytes > 0 ? space->budget.history_bytes_max : UINT64_MAX;
 }
 
 bool space_allows_delay(const struct replica *replica)

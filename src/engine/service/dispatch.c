@@ -21,7 +21,6 @@ static void describe(const struct service *service, struct security_stats *out)
     }
     const struct history_misses *misses = &service->responder.misses;
     struct error *history = &out->warnings[NODE_STATS_WARNING_HISTORY];
-    history_misses_warn_of_cut(misses, service->replica, history);
     if (view_of_text(service->settings.etcd_url).bytes > 0) {
         history_misses_warn(misses, service->replica, history);
     }

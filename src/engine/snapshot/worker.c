@@ -23,13 +23,14 @@ struct snapshot_worker {
     uint64_t copied_bytes;       // of a peer's file
     uint8_t *range;              // read or copied; SNAPSHOT_RANGE_BYTES, aligned
     struct overlay overlay;      // of the last backup
+    struct history_writer history;
 };
 
 struct snapshot_worker *snapshot_worker_new(const struct files *files,
                                             uint32_t newest_type)
 {
     struct snapshot_worker *worker = alloc_zeroed(1, sizeof *worker);
-    worker->files = files;
+    worker->files = worker->history.files = files;
     worker->newest_type = newest_type;
     worker->reserve_bytes = FILES_ALIGN_BYTES;
     snapshot_chunk_init(&worker->chunk);
@@ -53,6 +54,7 @@ void snapshot_worker_destroy(struct snapshot_worker **worker_slot)
         return;
     }
     stop_writing(worker);
+    history_writer_fini(&worker->history);
     snapshot_chunk_fini(&worker->chunk);
     overlay_fini(&worker->overlay);
     free(worker->range);
@@ -128,6 +130,22 @@ static void finish(struct snapshot_worker *worker,
     }
     abort_on_error(worker, status, notice);
     stop_writing(worker);
+}
+
+/* As for a snapshot, only a lack of space or of open files is not fatal (W5). */
+static void add_history(struct snapshot_worker *worker,
+                        const struct snapshot_order *order,
+                        struct snapshot_notice *notice)
+{
+    int error = history_writer_add(&worker->history, &order->history, order->data);
+    notice->kind =
+        segment_classify_error(error) == WAL_FAILED ? NOTICE_FAILED : NOTICE_HISTORY;
+    if (error != 0) {
+        char name[FILES_NAME_BYTES];
+        snapshot_history_name(name, order->slot);
+        (void)snprintf(notice->message, sizeof notice->message, "cannot write %s: %s",
+                       name, files_strerror(error).text);
+    }
 }
 
 /* ---- receiving a peer's file ------------------------------------------------------- */
@@ -264,7 +282,6 @@ struct survey {
     const struct files *files;
     struct snapshot_usage *usage;
     cs_slot base_slot;
-    cs_slot history_slot;
     bool has_failed;
 };
 
@@ -298,7 +315,6 @@ static void count_file(void *context, const char *name)
         survey->usage->base_bytes += number == survey->base_slot ? bytes : 0;
     } else if (snapshot_parse_history_name(name, &number)) {
         survey->usage->history_bytes += size_by_name(survey, name);
-        survey->history_slot = number;
     } else if (!segment_parse_name(name, &segment, &number)) {
         return;
     } else if (segment == SEGMENT_LOG) {
@@ -353,12 +369,6 @@ static void measure(struct snapshot_worker *worker,
         (void)files->identify(files->context, FILES_DIRECTORY, &volume);
         usage->other_bytes = minus(volume.used_bytes, snapshot_usage_sum(usage));
     }
-    if (survey.history_slot != 0 &&
-        (before < order->bytes || order->bytes == UINT64_MAX)) {
-        char name[FILES_NAME_BYTES];
-        snapshot_history_name(name, survey.history_slot);
-        (void)files->remove_file(files->context, name);
-    }
 }
 
 /* ---- orders ------------------------------------------------------------------------ */
@@ -386,6 +396,8 @@ static void continue_file(struct snapshot_worker *worker,
     case ORDER_READ:
     case ORDER_MEASURE:
     case ORDER_VERIFY:
+    case ORDER_HISTORY:
+    case ORDER_KEEP_HISTORY:
         return;
     }
 }
@@ -401,6 +413,10 @@ bool snapshot_worker_do(struct snapshot_worker *worker,
         measure(worker, order, out_notice);
     } else if (order->kind == ORDER_VERIFY) {
         verify(worker, order, out_notice);
+    } else if (order->kind == ORDER_HISTORY) {
+        add_history(worker, order, out_notice);
+    } else if (order->kind == ORDER_KEEP_HISTORY) {
+        history_file_keep_only(worker->files, order->data);
     } else if (order->kind == ORDER_ABANDON) {
         stop_writing(worker);
     } else if (order->kind == ORDER_DISCARD) {

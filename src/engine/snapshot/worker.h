@@ -4,11 +4,12 @@
  *
  *   save the state    BEGIN, RECORDS ..., FINISH    -> WRITTEN ..., FINISHED
  *   receive a file    COPY ..., CHECK               -> WRITTEN ..., FINISHED
+ *   save the history  HISTORY ..., KEEP_HISTORY     -> HISTORY ...
  *   send a file       READ                          -> BYTES
  *   look for damage   VERIFY ...                    -> VERIFIED ...
  *   free space        MEASURE                       -> SPACE
  *
- * At most one file is written at a time; a new one replaces it. If writing fails, the worker
+ * At most one snapshot is written at a time; a new one replaces it. If writing fails, the worker
  * reports that once, removes the file and skips all further orders for it.
  *
  * The worker has no thread and no clock: thread.h runs it on a thread, the simulator calls it
@@ -19,6 +20,7 @@
 #ifndef CONSENS_ENGINE_SNAPSHOT_WORKER_H
 #define CONSENS_ENGINE_SNAPSHOT_WORKER_H
 
+#include "engine/snapshot/history_file.h"
 #include "engine/snapshot/reader.h"
 
 enum { SNAPSHOT_RANGE_BYTES = 1024 * 1024 }; // of a file, read and copied at a time
@@ -33,10 +35,11 @@ enum snapshot_order_kind {
     ORDER_ABANDON,   // remove the unfinished file, if any
     ORDER_DISCARD,   // remove the finished copy of `slot`, which is not needed
     ORDER_READ,      // up to `bytes` of the snapshot of `slot`, from `offset` on
-    ORDER_MEASURE,   // the free space, and the files of the data directory. A saved
-    // history is removed if less than `bytes` are free. It first reserves
-    // space, also in the last snapshot, of `slot`
-    ORDER_VERIFY, // some chunks of the snapshot of `slot`, from chunk `offset` on
+    ORDER_MEASURE,   // the free space, and the files of the data directory. It first
+                     // reserves space, also in the last snapshot, of `slot`
+    ORDER_VERIFY,    // some chunks of the snapshot of `slot`, from chunk `offset` on
+    ORDER_HISTORY,   // `history`, with the records in `data`: history_writer_add()
+    ORDER_KEEP_HISTORY, // `data`: the slots for history_file_keep_only()
 };
 
 struct snapshot_order {
@@ -48,6 +51,7 @@ struct snapshot_order {
     uint64_t reserve_bytes; // MEASURE: for spares_reserve(), and for later files
     uint64_t reserve_bytes_max;
     struct snapshot_head head;
+    struct history_part history;
     struct cs_view data; // valid during the call
     // READ: `head` has the snapshot's size, if the file may be longer (W9).
     // READ: makes the file a backup. NULL: it is sent as it is.
@@ -65,6 +69,7 @@ enum snapshot_notice_kind {
     // `offset`: the next chunk, or 0 at the end. `bytes`: the number of damaged places. If one is
     // beyond repair, `message` describes it.
     NOTICE_VERIFIED,
+    NOTICE_HISTORY, // the part is written. With a `message`: its file was given up
 };
 
 struct snapshot_usage { // sizes of the files in the data directory
@@ -74,7 +79,7 @@ struct snapshot_usage { // sizes of the files in the data directory
     uint64_t snapshot_bytes; // finished or not, with spares and reserved space
     uint64_t base_bytes;     // the part of that in the file of the order's slot
     uint64_t other_bytes;    // of all other files on the volume
-    uint64_t history_bytes;  // saved by an earlier run
+    uint64_t history_bytes;  // of the history's files
 };
 
 static inline uint64_t snapshot_usage_sum(const struct snapshot_usage *usage)

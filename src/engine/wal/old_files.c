@@ -1,5 +1,5 @@
 /*
- * Removes the segments, snapshots and saved histories that compaction has made obsolete (W8).
+ * Removes the segments and snapshots that compaction has made obsolete (W8).
  *
  * Freeing a large file at once can block the disk, and so the log's sync, for tens of milliseconds.
  * A file is therefore truncated in steps. It first gets its prepare- name, so that no incomplete
@@ -47,10 +47,6 @@ static void note_old(void *context, const char *name)
         snapshot_name(file->name, snapshot, slot);
         snapshot_name(file->partial_name, SNAPSHOT_PREPARE, slot);
         file->is_snapshot = snapshot == SNAPSHOT_FINISHED;
-    } else if (snapshot_parse_history_name(name, &slot) && slot < file->old.base_slot) {
-        snapshot_history_name(file->name, slot);
-        snapshot_name(file->partial_name, SNAPSHOT_PREPARE, slot);
-        file->is_snapshot = false;
     }
 }
 

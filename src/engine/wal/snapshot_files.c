@@ -46,17 +46,16 @@ bool snapshot_parse_name(const char *name,
 
 void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot)
 {
-    (void)snprintf(out_name, FILES_NAME_BYTES, HISTORY_PREFIX "%010llu",
+    (void)snprintf(out_name, FILES_NAME_BYTES,
+                   slot > 0 ? HISTORY_PREFIX "%010llu" : "prepare-history",
                    (unsigned long long)slot);
 }
 
 bool snapshot_parse_history_name(const char *name, cs_slot *out_slot)
 {
     char expected[FILES_NAME_BYTES];
-    if (!text_begins(name, HISTORY_PREFIX)) {
-        return false;
-    }
-    *out_slot = parse_slot(name + strlen(HISTORY_PREFIX));
+    *out_slot =
+        text_begins(name, HISTORY_PREFIX) ? parse_slot(name + strlen(HISTORY_PREFIX)) : 0;
     snapshot_history_name(expected, *out_slot);
-    return *out_slot > 0 && strcmp(name, expected) == 0;
+    return strcmp(name, expected) == 0;
 }

@@ -1,11 +1,12 @@
 /*
  * snapshot_files.h - the names of the snapshots in the data directory. src/engine/snapshot writes
- * and reads them, and old_files.c removes them.
+ * and reads them, and old_files.c removes obsolete snapshots.
  *
  *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being
  *                        removed; or a spare (spares.h)
  *   snapshot-N           complete and durable
- *   history-N            the changes before that state (node/start/history_file.h); optional
+ *   history-N            changes before that state (engine/snapshot/history_file.h)
+ *   prepare-history      such a file, still being written
  *
  * The superblock names the snapshot from which the log continues. All others are leftovers of a
  * crash: unfinished, not yet named, or replaced but not yet removed.
@@ -29,8 +30,9 @@ bool snapshot_parse_name(const char *name,
                          enum snapshot_kind *out_kind,
                          cs_slot *out_slot);
 
+/* Slot 0 stands for the unfinished file. */
 void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot);
-/* False: this is not the name of a saved history. */
+/* False: this is not the name of a file of the history. */
 bool snapshot_parse_history_name(const char *name, cs_slot *out_slot);
 
 #endif

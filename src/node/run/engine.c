@@ -20,7 +20,6 @@
 #include "node/run/halt_messages.h"
 #include "node/run/routers.h"
 #include "node/start/boot.h"
-#include "node/start/history_file.h"
 #include "node/start/readiness.h"
 #include "node/start/times_file.h"
 #include "node/takeover/takeover_import.h"
@@ -111,7 +110,6 @@ bool engine_load(struct engine *engine,
 
 void engine_ask_stop(struct engine *engine)
 {
-    engine->stop_requested_ms = clock_now_ms();
     atomic_store(&engine->is_stop_requested, true);
     uint64_t one = 1;
     // The write fails only if the counter is full, which wakes the engine anyway.
@@ -123,15 +121,6 @@ static bool wants_restart(const struct engine *engine)
 {
     return engine->replica != NULL && replica_halt(engine->replica) == PAXOS_HALT_NONE &&
            replica_received(engine->replica)->slot != 0;
-}
-
-static void free_state(struct engine *engine)
-{
-    replica_destroy(&engine->replica);
-    if (engine->has_files) {
-        files_close_directory(&engine->files);
-    }
-    free(engine);
 }
 
 int engine_close(struct engine **engine_slot)
@@ -179,12 +168,11 @@ int engine_close(struct engine **engine_slot)
     passwords_destroy(&engine->passwords);
     step_trace_close(&engine->step_trace);
     (void)close(engine->wake_fd);
-    bool saves_history = is_graceful && status == WAL_OK && !wants_restart(engine) &&
-                         replica_halt(engine->replica) == PAXOS_HALT_NONE;
-    if (!saves_history || history_file_save_at_stop(&engine->files, engine->replica,
-                                                    engine->stop_requested_ms)) {
-        free_state(engine);
+    replica_destroy(&engine->replica);
+    if (engine->has_files) {
+        files_close_directory(&engine->files);
     }
+    free(engine);
     *engine_slot = NULL;
     return status == WAL_OK ? ENGINE_EXIT_OK : ENGINE_EXIT_DISK_FAILED;
 }

@@ -3,12 +3,14 @@
 #include "base/error.h"
 #include "base/log.h"
 #include "engine/kv/history/history.h"
+#include "engine/replica/history_chain.h"
 #include "engine/service/members/advice.h"
 #include "engine/service/members/member_set.h"
 
 enum {
     SURVIVOR_AFTER_MS = 5000, // without a quorum; restarts must not suggest a recovery
     SNAPSHOTS_EVERY_MS = 60 * 1000, // minimum interval between snapshot summaries
+    HISTORY_EVERY_MS = 3600 * 1000,
 };
 
 /* Lists the members in the bit mask `members`: "n1,n3". */
@@ -86,23 +88,20 @@ log_snapshots(struct operator_log *logged, const struct replica *replica, uint64
     logged->snapshots_next_ms = now_ms + SNAPSHOTS_EVERY_MS;
 }
 
-/*
- * Warns, at most hourly, that the history's size limit drops changes before their retention ends.
- */
+/* Notes, at most hourly, that the history's limit drops changes before their retention ends. */
 static void log_history_cut(struct operator_log *logged,
                             const struct replica *replica,
                             const struct settings *settings,
                             uint64_t now_ms)
 {
-    enum { EVERY_MS = 3600 * 1000 };
     const struct history_cut *cut = &kv_history(replica_state(replica))->cut;
     bool is_early = cut->kept_ms < settings->retention_ms ||
                     cut->kept_revisions < settings->retention_revisions;
     if (cut->revision > logged->cut_revision && is_early &&
         now_ms >= logged->next_cut_ms) {
-        logged->next_cut_ms = now_ms + EVERY_MS;
+        logged->next_cut_ms = now_ms + HISTORY_EVERY_MS;
         log_line(
-            LOG_LEVEL_WARN,
+            LOG_LEVEL_INFO,
             "event=retention_cut kept_seconds=%llu kept_revisions=%llu bytes_max=%llu "
             "meaning=\"the history is full, and drops changes before their retention "
             "ends. Set server/limits/history above bytes_max if the node has the "
@@ -112,6 +111,37 @@ static void log_history_cut(struct operator_log *logged,
             (unsigned long long)settings->history_bytes_max);
     }
     logged->cut_revision = cut->revision;
+}
+
+/* On a small volume, files are given up after each snapshot, so this warns at most hourly. */
+static void
+log_unsaved(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    const struct history_chain *chain = replica_history_chain(replica);
+    const struct history *history = kv_history(replica_state(replica));
+    if (now_ms >= logged->next_unsaved_ms && history_chain_unsaved(chain, history) > 0) {
+        logged->next_unsaved_ms = now_ms + HISTORY_EVERY_MS;
+        log_line(LOG_LEVEL_WARN, "event=history_not_saved meaning=\"%s\"",
+                 history_chain_describe_loss(chain, history).text);
+    }
+}
+
+void operator_log_history(const struct replica *replica, uint64_t load_ms)
+{
+    const struct history_chain *chain = replica_history_chain(replica);
+    const struct history *history = kv_history(replica_state(replica));
+    if (chain->count > 0) {
+        log_line(LOG_LEVEL_INFO,
+                 "event=history_loaded oldest_revision=%llu files=%u ms=%llu",
+                 (unsigned long long)history->floor, chain->count,
+                 (unsigned long long)load_ms);
+    }
+    // A node that has just joined has no file, and has lost nothing.
+    if (chain->loss != HISTORY_LOSS_NONE) {
+        log_line(chain->loss == HISTORY_LOSS_NO_FILE ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+                 "event=history_lost meaning=\"%s\"",
+                 history_chain_describe_loss(chain, history).text);
+    }
 }
 
 void operator_log_update(struct operator_log *logged,
@@ -124,6 +154,7 @@ void operator_log_update(struct operator_log *logged,
     log_replaced_entries(logged, replica);
     log_snapshots(logged, replica, now_ms);
     log_history_cut(logged, replica, settings, now_ms);
+    log_unsaved(logged, replica, now_ms);
 }
 
 void operator_log_snapshot(const struct snapshot_notice *notice)
@@ -132,7 +163,8 @@ void operator_log_snapshot(const struct snapshot_notice *notice)
     if (notice->kind == NOTICE_FINISHED) {
         log_line(LOG_LEVEL_DEBUG, "event=snapshot slot=%llu bytes=%llu", slot,
                  (unsigned long long)notice->head.file_bytes);
-    } else if (notice->kind == NOTICE_ABORTED) {
+    } else if (notice->kind == NOTICE_ABORTED ||
+               (notice->kind == NOTICE_HISTORY && notice->message[0] != '\0')) {
         log_line(LOG_LEVEL_DEBUG, "event=snapshot_given_up slot=%llu text=\"%s\"", slot,
                  notice->message);
     } else if (notice->kind == NOTICE_VERIFIED && notice->bytes > 0) {

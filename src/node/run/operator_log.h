@@ -1,6 +1,6 @@
 /*
  * operator_log.h - logs the state changes that matter to operators: quorum lost or regained,
- * entries replaced, snapshots, a full history. The status's warnings are logged by warning_log.h.
+ * entries replaced, snapshots, a full or lost history. warning_log.h logs the status's warnings.
  *
  * Thread: engine only.
  */
@@ -18,7 +18,11 @@ struct operator_log {            // the state that was last logged
     uint64_t snapshots_next_ms; // rate limit: a busy node takes several a second
     uint64_t cut_revision;      // of the history's last cut
     uint64_t next_cut_ms;       // no cut is logged before
+    uint64_t next_unsaved_ms;   // likewise, for a history that its disk has no room for
 };
+
+/* Logs what a start has found of the history. Call it before the replay. */
+void operator_log_history(const struct replica *replica, uint64_t load_ms);
 
 /* Logs the changes since the previous call. Call it after each turn. */
 void operator_log_update(struct operator_log *logged,

@@ -118,8 +118,7 @@ cs_slot audit_file_load(struct engine *engine)
 
 static uint64_t count_exposed(const struct engine *engine)
 {
-    uint64_t revision = 0;
-    return log_count_unwritten(replica_next_base(engine->replica, &revision).slot);
+    return log_count_unwritten(replica_next_base(engine->replica).slot);
 }
 
 /* The last slot whose lines this run has queued, or an earlier one has written. */

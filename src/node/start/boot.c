@@ -15,7 +15,7 @@
 #include "node/run/peering.h"
 #include "node/run/routers.h"
 #include "node/start/directory.h"
-#include "node/start/history_file.h"
+#include "node/start/history_load.h"
 #include "node/start/state_file.h"
 #include "node/start/times_file.h"
 #include "node/takeover/takeover.h"
@@ -482,7 +482,9 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
     }
     if (code == ENGINE_EXIT_OK) {
         times_file_load(engine);
-        history_file_load_at_start(&engine->files, engine->replica);
+        const uint64_t began_ms = clock_now_ms();
+        history_load_replica(&engine->files, engine->replica);
+        operator_log_history(engine->replica, clock_now_ms() - began_ms);
     }
     cs_slot length = engine->recovery.core.length;
     cs_slot slot = engine->recovery.base.slot + 1;

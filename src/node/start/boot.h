@@ -83,7 +83,6 @@ struct engine {
     struct engine_input input;           // filled in by engine_run()
     int wake_fd;                         // eventfd, written by engine_ask_stop()
     atomic_bool is_stop_requested;
-    uint64_t stop_requested_ms; // only the main thread uses it
     struct operator_log operator_log;
     struct warning_log warning_log;
     struct security security;

@@ -38,7 +38,7 @@ write_mb 50
 like 'the cap prevails' 'is no longer in' "$(read_mark)"
 until_true 10 cuts >/dev/null
 is '... which the log says once' 1 "$(cuts)"
-like '... with the length of the history' 'warn.*retention_cut kept_seconds=[0-9]+ kept_revisions=6[0-9] bytes_max=67108864' \
+like '... with the length of the history' 'info.*retention_cut kept_seconds=[0-9]+ kept_revisions=6[0-9] bytes_max=67108864' \
     "$(cat "$work/node-0.log")"
 
 restart CONSENS_LIMITS_RETENTION=7d CONSENS_LIMITS_HISTORY=8M

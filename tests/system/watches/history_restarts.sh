@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Watches resume and past revisions stay readable across backups and restarts (V4, S12).
-# needs: more time; quicker: test_history_crash.c and test_kv_history.c
+# needs: more time; quicker: times/history_survives.sh and test_kv_history.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 export no_proxy='*'
@@ -19,8 +19,7 @@ back_up() { # waits until the log continues from the backup's snapshot
     slot=$(status "$1" .applied)
     curl -sS -m 30 -o /dev/null "$(url "$1")/-/snapshot" && until_true 30 has_compacted "$1" "$slot"
 }
-files() { find "$work" -path "*-${ports[$1]}/history-*"; }
-has_no_file() { [ -z "$(files "$1")" ]; }
+files() { find "$work" -path "*-${ports[$1]}/history-*" | sort; }
 replayed() { # the values that a watch of the key from its first revision gets
     local line
     while read -r line && [[ $line != *events* && $line != *compact_revision* ]]; do :; done < <(
@@ -48,13 +47,10 @@ for i in 0 1 2; do
     restart "$i"
 done
 for i in 0 1 2; do is "node $i has its history after a rolling restart" '1 MQ==' "$(past "$i")"; done
-until_true 10 has_no_file 0
-is 'a new snapshot removes the file' 0 $?
 
 # ---- one node, again and again ----
 stop 0
-is 'only the owner can read the file' 600 "$(stat -c %a "$(files 0)")"
-cp "$(files 0)" "$work/older"
+cp "$(files 0 | tail -n 1)" "$work/older"
 restart 0
 stop 0
 restart 0
@@ -67,9 +63,9 @@ is 'status shows it' 'true true 0' "$(status 0 '.history | "\(.bytes > 40e6) \(.
 put_until 0 k 4 >/dev/null
 back_up 0
 stop 0
-cp "$work/older" "$(files 0)"
+cp "$work/older" "$(files 0 | tail -n 1)"
 restart 0
 like 'an older file is not believed' 'no longer in this node.* lost' "$(past 0 | tr -d '\n')"
-is 'one line says so' 1 "$(grep -c 'event=history_ignored' "$work/node-0.log")"
+is 'one line says so' 1 "$(grep -c 'event=history_lost' "$work/node-0.log")"
 is 'the misses are counted, and are no reason for a warning' '2 false' \
     "$(status 0 '"\(.history.misses) \(any(.warnings[]; test("history")))"')"

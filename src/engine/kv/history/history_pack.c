@@ -42,11 +42,13 @@ static size_t packed_bytes(const struct history_record *record)
            author_name(record->item.author).bytes + author_name(record->old.author).bytes;
 }
 
-struct history_span
-history_span_before(const struct history *history, uint64_t end, size_t bytes)
+struct history_span history_span_between(const struct history *history,
+                                         uint64_t first,
+                                         uint64_t end,
+                                         size_t bytes)
 {
     struct history_span span = {.first = end, .end = end};
-    while (span.first > history->first && span.bytes < bytes) {
+    while (span.first > first && span.bytes < bytes) {
         const struct history_record record = history_read_old(history, --span.first);
         span.bytes += packed_bytes(&record);
     }

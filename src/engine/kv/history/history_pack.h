@@ -39,9 +39,11 @@ struct history_span { // the positions from `first` up to and excluding `end`
     size_t bytes;   // when packed
 };
 
-/* The records before `end`, up to the one that reaches `bytes`. There must be at least one. */
-struct history_span
-history_span_before(const struct history *history, uint64_t end, size_t bytes);
+/* The last of the records from `first` to before `end`, back to the one that reaches `bytes`. */
+struct history_span history_span_between(const struct history *history,
+                                         uint64_t first,
+                                         uint64_t end,
+                                         size_t bytes);
 /* `to` has room for span->bytes. */
 void history_pack(const struct history *history,
                   const struct history_span *span,

@@ -4,11 +4,12 @@
 #include "base/limits.h"
 #include "base/timestamp.h"
 #include "engine/kv/history/history.h"
+#include "engine/replica/history_chain.h"
 #include "engine/service/times/timeline.h"
 
 enum {
     MEBIBYTE = 1048576,
-    CUT_WARNING_MS = 3600 * 1000, // after the last early cut
+    CUT_SHOWN_MS = 3600 * 1000, // after the last early cut
 };
 
 /* Nobody misses the revisions that a client of etcd's API has compacted. */
@@ -21,7 +22,7 @@ static void note_cut(struct history_misses *misses, const struct replica *replic
                           cut->kept_revisions < limits->retention_revisions;
     if (cut->revision != misses->cut_revision && is_early &&
         cut->revision > kv_compaction_mark(kv)) {
-        misses->cut_until_ms = replica_now_ms(replica) + CUT_WARNING_MS;
+        misses->cut_until_ms = replica_now_ms(replica) + CUT_SHOWN_MS;
     }
     misses->cut_revision = cut->revision;
 }
@@ -110,22 +111,6 @@ static bool is_cut(const struct history_misses *misses, const struct replica *re
     return replica_now_ms(replica) < misses->cut_until_ms;
 }
 
-void history_misses_warn_of_cut(const struct history_misses *misses,
-                                const struct replica *replica,
-                                struct error *out)
-{
-    if (is_cut(misses, replica)) {
-        (void)error_set(
-            out,
-            "the history is full, and has dropped changes before their retention ended: "
-            "its %llu MiB reach back %llu s. Watches, rollbacks and reads of older "
-            "revisions fail. Write less, shorten server/limits/retention, or raise "
-            "server/limits/history if the node has the memory",
-            (unsigned long long)replica_settings_of(replica)->history_bytes / MEBIBYTE,
-            (unsigned long long)find_age_ms(misses, replica) / 1000);
-    }
-}
-
 void history_misses_write_cutter(const struct history_misses *misses,
                                  const struct replica *replica,
                                  struct json *json)
@@ -187,6 +172,9 @@ void history_misses_write_status(const struct history_misses *misses,
         timeline_find_oldest(misses->timeline, history_oldest_readable(history));
     json_put_text(json, "history_since",
                   oldest_s != 0 ? timestamp_format(oldest_s, 0).text : NULL);
+    const struct error loss =
+        history_chain_describe_loss(replica_history_chain(replica), history);
+    json_put_text(json, "history_lost", loss.text[0] != '\0' ? loss.text : nullptr);
 }
 
 void history_misses_write_metrics(const struct history_misses *misses,
@@ -206,8 +194,7 @@ void history_misses_write_metrics(const struct history_misses *misses,
     metric_write_gauge(out, "consens_history_bytes_max",
                        "Limit for consens_history_bytes.",
                        replica_settings_of(replica)->history_bytes);
-    metric_write_gauge(out, "consens_history_saved_bytes",
-                       "Size of the history that the previous run has left on disk.",
+    metric_write_gauge(out, "consens_history_saved_bytes", "Size of the history's files.",
                        replica_storage_of(replica).history_bytes);
     metric_add(&total, read, misses->counts[MISS_READ]);
     metric_add(&total, watch, misses->counts[MISS_WATCH]);

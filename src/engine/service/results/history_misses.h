@@ -4,7 +4,7 @@
  *
  * A miss deserves a warning only if a larger history would have prevented it: this run has applied
  * the change within the retention time. A restart, a restore, or a client that was away for longer
- * causes none. A full history that drops changes before their retention ends warns at once.
+ * causes none. A history that is merely full is no warning.
  *
  * Thread: engine only.
  */
@@ -33,7 +33,7 @@ struct history_misses { // begins zeroed, but for `timeline`
     uint64_t sample_count;
     uint64_t next_sample_ms;
     uint64_t cut_revision; // the history's, in the last turn
-    uint64_t cut_until_ms; // the warning of an early cut lasts so long
+    uint64_t cut_until_ms; // an early cut is shown so long
     struct history_writers writers;
 };
 
@@ -50,11 +50,7 @@ enum cs_status history_misses_refuse_skipped(const struct kv *kv,
                                              uint64_t revision,
                                              struct error *out_why);
 
-/* Leaves `out` unchanged unless the history has lately dropped changes before their time. */
-void history_misses_warn_of_cut(const struct history_misses *misses,
-                                const struct replica *replica,
-                                struct error *out);
-/* These two name the heaviest writer, during that warning. */
+/* These two name the heaviest writer, for an hour after changes were dropped early. */
 void history_misses_write_cutter(const struct history_misses *misses,
                                  const struct replica *replica,
                                  struct json *json);
