@@ -418,6 +418,30 @@ static void a_client_is_told_that_an_erased_value_is_left_out(void **state)
                      CS_CHANGES_LOST);
 }
 
+static bool is_for_others(void *context, const struct nodes_frame *frame)
+{
+    return frame->to != *(const uint32_t *)context;
+}
+
+static void a_node_that_lags_shows_a_new_watch_no_erased_value(void **state)
+{
+    (void)state;
+    write_keys("abbb");
+    uint32_t lagging = nodes_run_until_led(nodes) == 1 ? 2 : 1;
+    nodes->filter = is_for_others;
+    nodes->context = &lagging;
+    write_command(
+        &(struct command){.op = {.number = OP_ERASE, .key = view_of_text("b")}});
+    struct copy *copy =
+        watch(lagging, "", &(struct watching){.has_since = true, .since = 1});
+    nodes_run(nodes, 50);
+    assert_int_equal(copy->items, 0);
+    nodes->filter = nullptr;
+    await_sync(copy);
+    assert_int_equal(copy->events[WATCH_EVENT_SKIPPED], 1);
+    assert_int_equal(copy->items, 1); // the current value
+}
+
 static void where_removed_keys_are_forgotten_the_state_comes_anew(void **state)
 {
     (void)state;
@@ -689,6 +713,7 @@ int main(void)
         ON_NODES(a_client_goes_on_at_another_node),
         ON_NODES(a_client_may_ask_for_only_the_latest_values),
         ON_NODES(a_client_is_told_that_an_erased_value_is_left_out),
+        ON_NODES(a_node_that_lags_shows_a_new_watch_no_erased_value),
         ON_NODES(where_removed_keys_are_forgotten_the_state_comes_anew),
         ON_NODES(a_slow_client_skips_and_ends_with_the_same_state),
         ON_NODES(changes_behind_a_walk_are_told_or_walked_to_again),

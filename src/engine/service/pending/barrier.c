@@ -40,6 +40,17 @@ bool barrier_has_passed(const struct barrier *barrier, uint64_t id)
     return find_passed(barrier, id) != NULL;
 }
 
+uint64_t barrier_last_passed(const struct barrier *barrier)
+{
+    uint64_t id = 0;
+    for (uint32_t i = 0; i < barrier->confirmed_count &&
+                         barrier->confirmed[i].slot <= replica_applied(barrier->replica);
+         i++) {
+        id = barrier->confirmed[i].id;
+    }
+    return id;
+}
+
 /* ---- pending requests ---- */
 
 void barrier_add(struct barrier *barrier, struct waiter *waiter)

@@ -35,6 +35,8 @@ struct barrier {
 /* Returns the id of a barrier that will begin after this call. */
 uint64_t barrier_want(struct barrier *barrier);
 bool barrier_has_passed(const struct barrier *barrier, uint64_t id);
+/* The id of the last barrier that has passed; 0: none. */
+uint64_t barrier_last_passed(const struct barrier *barrier);
 
 /* The request waits for the next barrier. Without a quorum it is refused. */
 void barrier_add(struct barrier *barrier, struct waiter *waiter);

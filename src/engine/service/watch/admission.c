@@ -3,6 +3,8 @@
  *
  * A client may name a revision that this node lacks. Either the node lags, or the store has never
  * reached that revision. A read barrier distinguishes the two, as for a linearizable read (R1).
+ * Any other watch is admitted at once, but gets values only after its barrier: a node that lags
+ * may still have one that was erased (V8).
  */
 #include "engine/service/watch/admission.h"
 
@@ -210,6 +212,10 @@ void admission_add(struct watch_admission *admission,
     struct error why = {0};
     enum cs_status refusal = find_refusal(admission, &from->identity, request, &why);
     struct watcher *watcher = watches_add(admission->watches, from, request);
+    if (refusal == CS_OK && ((!watcher->keys_only && !watcher->is_progress) ||
+                             is_ahead(admission, watcher))) {
+        watcher->barrier_id = barrier_want(admission->barrier);
+    }
     if (refusal != CS_OK) {
         admission->responder->refused_count++;
         watches_end(admission->watches, watcher, refusal, why.text);
@@ -217,8 +223,6 @@ void admission_add(struct watch_admission *admission,
         watches_admit(admission->watches, watcher);
     } else if (admission->watches->pending.count > LIMIT_WATCHES_PENDING) {
         admission_end_late(admission, watcher);
-    } else if (is_ahead(admission, watcher)) {
-        watcher->barrier_id = barrier_want(admission->barrier);
     }
 }
 
@@ -281,6 +285,7 @@ void admission_flush(struct watch_admission *admission)
     }
     maybe_shed(admission);
     maybe_check_pending(admission);
+    watches_confirm(admission->watches, barrier_last_passed(admission->barrier));
     maybe_end_served(admission);
 }
 

@@ -68,7 +68,7 @@ static uint64_t find_oldest(const struct watches *watches,
         const uint64_t silent_ms =
             replica_now_ms(watches->replica) - watcher_read_ms(watcher);
         if (watcher->position >= history->first && watcher->sent_revision < revision &&
-            (queue == &watches->due || silent_ms < STALL_MS)) {
+            (queue != &watches->slow || silent_ms < STALL_MS)) {
             revision = watcher->sent_revision;
         }
     }
@@ -83,6 +83,7 @@ static void follow_watchers(struct watches *watches)
                       (watches->due.count + watches->slow.count) / CHECKS_PER_MS;
     burst->revision = find_oldest(watches, &watches->slow,
                                   find_oldest(watches, &watches->due, UINT64_MAX));
+    burst->revision = find_oldest(watches, &watches->unconfirmed, burst->revision);
     if (burst->revision == UINT64_MAX || history_fits_cap(history)) {
         *burst = (struct burst){0};
     }
@@ -92,7 +93,8 @@ static void follow_watchers(struct watches *watches)
 void large_revisions_flush(struct watches *watches)
 {
     struct burst *burst = &watches->burst;
-    bool is_anyone_behind = watches->due.count + watches->slow.count > 0;
+    bool is_anyone_behind =
+        watches->due.count + watches->slow.count + watches->unconfirmed.count > 0;
     if (burst->bytes > 0 &&
         (!is_anyone_behind || replica_now_ms(watches->replica) >= burst->check_ms)) {
         follow_watchers(watches);

@@ -22,6 +22,7 @@ void watches_init(struct watches *watches, struct responder *responder)
     TAILQ_INIT(&watches->due.list);
     TAILQ_INIT(&watches->resyncing.list);
     TAILQ_INIT(&watches->slow.list);
+    TAILQ_INIT(&watches->unconfirmed.list);
     TAILQ_INIT(&watches->idle.list);
     TAILQ_INIT(&watches->quiet.list);
     TAILQ_INIT(&watches->beating.list);
@@ -146,8 +147,8 @@ static void forget(struct watches *watches, struct watcher *watcher)
 struct watcher *watches_find_served(const struct watches *watches)
 {
     const struct watcher_queue *const queues[] = {
-        &watches->due,   &watches->resyncing, &watches->slow,  &watches->idle,
-        &watches->quiet, &watches->beating,   &watches->asking};
+        &watches->due,   &watches->resyncing, &watches->slow,   &watches->idle,
+        &watches->quiet, &watches->beating,   &watches->asking, &watches->unconfirmed};
     struct watcher *watcher = NULL;
     for (size_t i = 0; i < sizeof queues / sizeof queues[0] && watcher == NULL; i++) {
         watcher = watcher_queue_first(queues[i]);
@@ -187,7 +188,6 @@ struct watcher *watches_add(struct watches *watches,
     watcher->is_progress = request->command.op.number == OP_PROGRESS;
     watcher->connection = request->connection;
     watcher->sent_revision = request->watching.since;
-    watcher->barrier_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
     store_view(watcher->key, key);
     watcher->end_bytes = (uint32_t)end.bytes;

@@ -377,6 +377,23 @@ static bool can_send(const struct watches *watches, const struct watcher *watche
            callbacks->can_send(callbacks->context, watcher->client);
 }
 
+static bool awaits_barrier(const struct watches *watches, const struct watcher *watcher)
+{
+    return watcher->barrier_id > watches->confirmed_id &&
+           (watcher_has_unsent(watcher) || watcher->is_resyncing);
+}
+
+void watches_confirm(struct watches *watches, uint64_t barrier_id)
+{
+    if (barrier_id <= watches->confirmed_id) {
+        return;
+    }
+    watches->confirmed_id = barrier_id;
+    for (uint32_t left = watches->unconfirmed.count; left > 0; left--) {
+        watches_move(watches, watcher_queue_first(&watches->unconfirmed), &watches->due);
+    }
+}
+
 /* False: the client reads too slowly. */
 static bool send_due(struct watches *watches, struct watcher *watcher)
 {
@@ -392,6 +409,9 @@ static bool send_due(struct watches *watches, struct watcher *watcher)
             return false;
         }
         watcher->opening = WATCH_EVENT_NONE;
+    }
+    if (awaits_barrier(watches, watcher)) {
+        return true;
     }
     if (!send_events(watches, watcher)) {
         return false;
@@ -427,6 +447,8 @@ static void serve(struct watches *watches, struct watcher *watcher)
         watches_end_lost(watches, watcher);
     } else if (!can_read) {
         watches_move(watches, watcher, &watches->slow);
+    } else if (awaits_barrier(watches, watcher)) {
+        watches_move(watches, watcher, &watches->unconfirmed);
     } else if (watcher_has_unsent(watcher)) {
         watches_move(watches, watcher, &watches->due);
     } else if (watcher->is_resyncing) {

@@ -62,8 +62,7 @@ struct watcher {
     bool has_skipped; // its client knows that changes are left out until the next sync
     uint64_t synced;  // revision of the last sync
     uint64_t synced_ms;
-    // While it is pending (admission.c).
-    uint64_t barrier_id; // if it is ahead of this node; UINT64_MAX: none
+    uint64_t barrier_id; // that it waits for (admission.c); 0: none
     // While it is resyncing (resync.c).
     bool is_resyncing;
     enum watch_event opening;  // must be sent before all other events; 0: none
@@ -94,15 +93,17 @@ struct watches {
     uint32_t anonymous_count; // of those, the ones without a credential
     struct watcher_list all;  // by all_links, the newest last; revocation.c rotates it
     uint64_t counted_bytes;   // in MEMORY_WATCHES
-    struct watcher_queue pending;   // not admitted yet
-    struct watcher_queue due;       // to be served
-    struct watcher_queue resyncing; // to be served within resync_work
-    struct watcher_queue slow;      // their clients have too many unread messages
-    uint64_t check_ms;              // next check of the slow watchers
-    struct watcher_queue idle;      // up to date
-    struct watcher_queue quiet;     // likewise, and they need no syncs
-    struct watcher_queue beating;   // likewise, and they need heartbeats
-    struct watcher_queue asking;    // `progress` requests
+    struct watcher_queue pending;     // not admitted yet
+    struct watcher_queue due;         // to be served
+    struct watcher_queue resyncing;   // to be served within resync_work
+    struct watcher_queue slow;        // their clients have too many unread messages
+    uint64_t check_ms;                // next check of the slow watchers
+    struct watcher_queue unconfirmed; // their values wait for their barrier (V8)
+    uint64_t confirmed_id;            // the last barrier that has passed
+    struct watcher_queue idle;        // up to date
+    struct watcher_queue quiet;       // likewise, and they need no syncs
+    struct watcher_queue beating;     // likewise, and they need heartbeats
+    struct watcher_queue asking;      // `progress` requests
     struct subscriptions subscriptions;
     struct subscriptions connections;
     struct chains chains;
@@ -133,6 +134,8 @@ struct watches {
 void watches_note_change(struct watches *watches, const struct kv_change *change);
 /* False while the node starts, replays its log or receives a snapshot. */
 bool watches_can_serve(const struct watches *watches);
+/* The barriers up to this one have passed. */
+void watches_confirm(struct watches *watches, uint64_t barrier_id);
 /* End of a turn: serves watchers until the work budget is spent. */
 void watches_flush(struct watches *watches);
 /* The time of the next scheduled work; UINT64_MAX: none. */
