@@ -77,7 +77,9 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
       "parent or children, and was not applied. Delete keys, or ask an "            \
       "administrator for a larger quota")                                           \
     X(CS_LOCKED, "locked", 409, NO, false,                                          \
-      "the write would change or end a held lock, and lacks its fencing token")
+      "the write would change or end a held lock, and lacks its fencing token")     \
+    X(CS_RESULT_LOST, "result_lost", 410, YES, false,                               \
+      "the write was applied, but the values that it read are lost")
 // clang-format on
 
 enum cs_status {
@@ -122,6 +124,14 @@ static inline int status_http(enum cs_status status)
 static inline enum cs_applied status_applied(enum cs_status status)
 {
     return status_row_of(status)->applied;
+}
+
+static inline const char *status_applied_word(enum cs_status status)
+{
+    const enum cs_applied applied = status_applied(status);
+    return applied == CS_APPLIED_NO    ? "no"
+           : applied == CS_APPLIED_YES ? "yes"
+                                       : "unknown";
 }
 
 static inline bool status_is_retryable(enum cs_status status)

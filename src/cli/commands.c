@@ -278,12 +278,12 @@ static const struct cli_command COMMANDS[] = {
      .key_argument = 1,
      .run_client = cli_run_history},
     {.name = "erase",
-     .about = "erase the old values of a key from the history of all nodes",
+     .about = "erase the old values of a key from all nodes",
      .example = "app/color",
      .usage = "usage: consens erase KEY [OPTIONS]\n",
      .notes =
       "Needs the right admin, and cannot be undone. The current value stays, so delete\n"
-      "or replace the key first. Backups and log files still hold the values.\n",
+      "or replace the key first. Earlier backups still hold the values.\n",
      .key_argument = 1,
      .run_client = cli_run_erase},
     {.name = "export",

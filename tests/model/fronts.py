@@ -14,7 +14,8 @@ import zmq
 
 STATUS = {"ok": 200, "created": 201, "updated": 200, "deleted": 200, "not_modified": 304, "not_found": 404,
           "precondition_failed": 412, "no_owner": 409, "locked": 409, "no_number": 409, "written_twice": 400,
-          "other_request": 422, "timed_out": 503, "no_key": 409, "future_revision": 400}
+          "result_lost": 410, "other_request": 422, "timed_out": 503, "no_key": 409, "future_revision": 400}
+APPLIED = {"result_lost": "yes"}  # of errors
 NOT_SERVED = ("no_quorum", "no_leader", "starting", "old_release", "overloaded")  # nothing was applied
 PATIENCE_S = 30
 ANSWER_S = 70
@@ -238,7 +239,7 @@ class Http:
             expected["body"] = {"revision": answer.revision, "branch": more["branch"],
                                 "results": list(map(self.expect_result, more["results"], more["operations"]))}
         elif "prev_item" in request:
-            expected["body"] = [{"dropped": True}] if "dropped" in more else self.expect_items(more.get("items", []))
+            expected["body"] = self.expect_items(more.get("items", []))
         elif request["op"] in ("get", "head") or request.get("prev"):
             expected["body"] = answer.value or b""
         elif request["op"] == "add":
@@ -253,7 +254,7 @@ class Http:
         is_json = request.get("json") or request["op"] == "txn"
         if not is_json or request["op"] == "head" or request.get("is_count"):
             return None
-        problem = {"code": answer.code, "applied": "no", "retryable": STATUS[answer.code] == 503}
+        problem = {"code": answer.code, "applied": APPLIED.get(answer.code, "no"), "retryable": STATUS[answer.code] == 503}
         if "judged" in more:
             problem["failed"] = [{"condition": as_json(condition), "found": as_json(found)}
                                  for condition, holds, found in more["judged"] if not holds]
@@ -356,7 +357,7 @@ class ZeroMq:
         if "current" in more:
             info["current"] = more["current"]
         if STATUS[answer.code] >= 400 and answer.code != "not_found":
-            info.update(applied="no", retryable=STATUS[answer.code] == 503)
+            info.update(applied=APPLIED.get(answer.code, "no"), retryable=STATUS[answer.code] == 503)
         info.update((name, True) for name in ("replay", "gone") if name in more)
         if "branch" in more:
             info["branch"] = more["branch"]

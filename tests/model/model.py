@@ -393,7 +393,7 @@ def without_long_values(answer):
         more = {name: value for name, value in more.items() if name not in ("items", "next", "owner")}
         answer = answer._replace(value=None if is_get else answer.value, more={**more, "dropped": True})
     if answer.value is not None and len(answer.value) > KEPT_BYTES:
-        answer = answer._replace(value=None)
+        answer = answer._replace(value=None, more={**(answer.more or {}), "dropped": True})
     if answer.more and "results" in answer.more:
         results = [without_long_values(result) for result in answer.more["results"]]
         answer = answer._replace(more={**answer.more, "results": results})
@@ -437,6 +437,8 @@ def run_once(state, request, moment):
         if first != asked and "once" in request:
             return state, Answer("other_request", state.revision, 0, 0, 0, None, None)
         gone = {"gone": True} if is_lock_gone(state, request, answer) else {}
+        if any("dropped" in (each.more or {}) for each in (answer, *(answer.more or {}).get("results", ()))):
+            answer = answer._replace(code="result_lost")
         return state, answer._replace(more={**(answer.more or {}), "replay": True, **gone})
     after, answer = run_write(state, request, moment)
     if answer.code != "precondition_failed" or "wait_ms" not in request:

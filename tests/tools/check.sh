@@ -150,6 +150,7 @@ tier_check_release() {
     step waiting-nodes counts env FAULTS=all bash tests/system/restores/recover_while_nodes_wait.sh
     step undo counts env KEYS=100000 bash tests/system/restores/undo.sh
     step rollback counts env KEYS=100000 bash tests/system/rollback/rules.sh
+    step erase-search counts env ROUNDS=40 bash tests/system/times/erase_search.sh
     step rollback-model counts env ROUNDS=100 bash tests/system/rollback/model.sh
     step rejoin counts env FAULTS=all bash tests/system/members/rejoin.sh
     step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
@@ -230,6 +231,7 @@ tier_soak() {
     search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/etcd/judge.sh
     search model 20 env SEED="$seed" REQUESTS=10000 bash tests/system/94_model.sh
     search rollback 25 env SEED="$seed" ROUNDS=30 bash tests/system/rollback/model.sh
+    search erase 60 env SEED="$seed" ROUNDS=15 bash tests/system/times/erase_search.sh
     search client-sim 10 build/release/tests/unit/test_client_simulation "$seed" 100
     search lincheck 10 make lincheck SEED="$seed"
     search fuzz 130 make -j"${JOBS:-$(nproc)}" fuzz FUZZ_SECONDS=10

@@ -517,6 +517,7 @@ static const struct told tolds[] = {
     {"not_undoable", {.result.status = CS_NOT_UNDOABLE, .id = 94}},
     {"quota_exceeded", {.result.status = CS_QUOTA_EXCEEDED, .id = 110}},
     {"locked", {.result.status = CS_LOCKED, .id = 120}},
+    {"result_lost", {.result.status = CS_RESULT_LOST, .id = 121}},
     {"no_lease", {.result.status = CS_NO_LEASE, .id = 49}},
     {"no_owner", {.result.status = CS_NO_OWNER, .id = 35}},
     {"no_number", {.result.status = CS_NO_NUMBER, .id = 36}},

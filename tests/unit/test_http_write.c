@@ -281,8 +281,9 @@ static void dropped_items_do_not_look_like_none(void **state)
     struct cs_buffer results = {0};
     const struct key_result dropped = {.status = CS_DELETED, .has_more_items = true};
     rig_set_reply(&rig, &(struct response){.result = dropped});
-    expect("DELETE /d/?recurse&prefix=a&end=e&prev-item" HOST "\r\n", 200,
-           "{\"dropped\":true}\n");
+    expect("DELETE /d/?recurse&prefix=a&end=e&prev-item" HOST "\r\n", 410,
+           "the write was applied, but the node had no memory to send what it read. Do "
+           "not repeat it. The history may have the previous values\n");
     assert_int_equal(rig_seen(&rig)->key.bytes, 3);
     key_result_pack(&results, &(struct key_result){.has_more_items = true});
     key_result_pack(&results, &(struct key_result){0});

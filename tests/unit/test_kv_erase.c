@@ -1,4 +1,4 @@
-/* Erasing old values from the history (V8) and from stored responses (V12), also by Defragment (N7). */
+/* Erasing old values from the history (V8) and stored responses (V12), also by Defragment (N7). */
 #define _GNU_SOURCE 1 // NOLINT: memmem
 #include "base/level.h"
 #include "base/work.h"

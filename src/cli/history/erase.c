@@ -49,9 +49,9 @@ static int erase(struct history_walk *walk, struct remote *remote)
     }
     if (code == CLI_OK) {
         (remote->is_json ? remote_print_json : remote_print_word)(remote, answer);
-        log_message("consens erase: the old values are erased from the history%s. "
-                    "Backups and the nodes' log files still hold them, so replace a "
-                    "secret that has leaked",
+        log_message("consens erase: the old values are erased%s. The nodes' files lose "
+                    "them soon, but earlier backups still hold them, so replace a secret "
+                    "that has leaked",
                     exists ? ", but the key keeps its current value" : "");
     }
     consens_future_destroy(&future);

@@ -67,6 +67,8 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_UNAUTHORIZED:
     case CONSENS_FORBIDDEN:
         return CLI_DENIED;
+    case CONSENS_RESULT_LOST:
+        return CLI_IO_ERROR;
     case CONSENS_TIMED_OUT:
         return CLI_TIMED_OUT;
     default:
@@ -148,7 +150,9 @@ static void write_revisions(struct json *json,
 static void write_error(struct json *json, const struct consens_answer *answer)
 {
     json_put_text(json, "applied",
-                  answer->applied == CONSENS_APPLIED_NO ? "no" : "unknown");
+                  answer->applied == CONSENS_APPLIED_NO    ? "no"
+                  : answer->applied == CONSENS_APPLIED_YES ? "yes"
+                                                           : "unknown");
     json_put_bool(json, "retryable", answer->is_retryable);
     json_put_bytes_flat(json, "detail", view_of_text(answer->detail));
     if (answer->limit != 0) {
@@ -194,7 +198,8 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     if (answer->current_revision != 0) {
         json_put_u64(&json, "current_revision", answer->current_revision);
     }
-    if (answer->applied != CONSENS_APPLIED_YES && answer->code != CONSENS_NOT_FOUND) {
+    if (answer->code == CONSENS_RESULT_LOST ||
+        (answer->applied != CONSENS_APPLIED_YES && answer->code != CONSENS_NOT_FOUND)) {
         write_error(&json, answer);
     }
     if (answer->is_replay) {

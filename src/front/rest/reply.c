@@ -46,17 +46,13 @@ void reply_put_problem(struct cs_buffer *out,
                        struct cs_view failed)
 {
     int status = status_http(refusal->status);
-    enum cs_applied applied = status_applied(refusal->status);
     struct json json = json_open_line(out);
     json_put_text(&json, "type", "about:blank");
     json_put_text(&json, "title", http_reason(status));
     json_put_u64(&json, "status", (uint64_t)status);
     json_put_text(&json, "code", status_word(refusal->status));
     json_put_text(&json, "detail", refusal_detail(refusal));
-    json_put_text(&json, "applied",
-                  applied == CS_APPLIED_NO    ? "no"
-                  : applied == CS_APPLIED_YES ? "yes"
-                                              : "unknown");
+    json_put_text(&json, "applied", status_applied_word(refusal->status));
     json_put_bool(&json, "retryable", status_is_retryable(refusal->status));
     if (refusal->limit != 0) {
         json_put_u64(&json, "limit", refusal->limit);

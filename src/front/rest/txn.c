@@ -98,8 +98,10 @@ static void put_found(struct json *json,
                       const struct key_result *found)
 {
     bool is_text = condition_is_textual(condition) || condition->what == CONDITION_NUMBER;
-    if (condition->what == CONDITION_COUNT) {
-        json_put_raw(json, "found", found->value);
+    if (condition->what ==
+        CONDITION_COUNT) { // an erasure drops it from a stored response
+        json_put_raw(json, "found",
+                     found->has_value ? found->value : view_of_text("null"));
     } else if (found->version == 0 || (is_text && !found->has_value)) {
         json_put_null(json, "found");
     } else if (is_text) {

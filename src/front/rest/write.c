@@ -85,8 +85,13 @@ bool write_call(struct exchange *exchange,
         return false;
     }
     serve_label(exchange, out_response);
-    if (out_response->applied == CS_APPLIED_YES) {
-        return true;
+    if (out_response->applied == CS_APPLIED_YES &&
+        out_response->result.status != CS_RESULT_LOST) {
+        // The port may drop a value, and an empty body would pass for it (J3).
+        return !key_result_is_dropped(&out_response->result) ||
+               refuse(&exchange->refusal, CS_RESULT_LOST,
+                      "the write was applied, but the node had no memory to send what it "
+                      "read. Do not repeat it. The history may have the previous values");
     }
     // With prev-item, the limit may also be that on the size of the items.
     bool has_items = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;

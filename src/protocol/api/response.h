@@ -164,7 +164,8 @@ static inline bool response_is_result(enum cs_status status)
 {
     int http_status = status_http(status);
     return !response_is_error(status) || status == CS_PRECONDITION ||
-           http_status == 409 || http_status == 422 || status == CS_WRITTEN_TWICE;
+           http_status == 409 || http_status == 422 || status == CS_WRITTEN_TWICE ||
+           status == CS_RESULT_LOST;
 }
 
 /* The service gives these statuses only to a caller whom it knows. */

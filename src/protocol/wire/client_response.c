@@ -350,11 +350,10 @@ static inline void put_text(struct writer_map *map, const char *key, struct cs_v
 static void put_error(struct writer_map *map, const struct response *response)
 {
     enum cs_status status = response->result.status;
-    bool is_unknown = status_applied(status) == CS_APPLIED_UNKNOWN;
     put_text(map, "detail",
              response->detail.bytes > 0 ? response->detail
                                         : view_of_text(status_text(status)));
-    put_text(map, "applied", view_of_text(is_unknown ? "unknown" : "no"));
+    put_text(map, "applied", view_of_text(status_applied_word(status)));
     writer_put_key(map, "retryable");
     writer_put_bool(map->out, status_is_retryable(status) ||
                                   response_asks_for_credential(response));

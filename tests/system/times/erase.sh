@@ -27,7 +27,7 @@ is 'the history has the value' secret-1 "$(on 2 get app/key --revision "$first")
 code "$(url 2)/-/snapshot" >out
 stop 2
 
-like 'erase names the remaining copies' '^0: .*Backups and .*log files still hold them' "$(outcome on 0 erase app/key)"
+like 'erase names the remaining copies' '^0: .*earlier backups still hold them' "$(outcome on 0 erase app/key)"
 like '... and is audited' 'event=audit .*operation=erase key="app/key" result=ok' "$(cat node-0.log)"
 check 0 'the node that was asked'
 check 1 'another node'

@@ -49,7 +49,7 @@ enum word {
     WORD_TIME,         // log time (ms) of the request
     WORD_REQUEST_HIGH, // digest of the request
     WORD_REQUEST_LOW,
-    WORD_STATUS, // bits from 0: status 8, tag 23, HAS_TEAM, branch 8, cause 8, operation 16
+    WORD_STATUS, // from bit 0: status 8, tag 23, HAS_TEAM, branch 8, cause 8, step 16
     WORD_REVISION,
     WORD_ITEM_REVISION,
     WORD_CREATED_REVISION,

@@ -364,6 +364,20 @@ static void complete_single(struct response *response)
     response->results = view_of(NULL, 0);
 }
 
+/* True for the replay of an applied write whose stored response lacks values or items (J3). */
+static bool has_lost_reads(const struct response *response)
+{
+    struct cs_view rest = response->results;
+    struct key_result result;
+    bool is_lost = false;
+    if (response->is_replay && !response_is_error(response->result.status)) {
+        while (!is_lost && key_result_take(&rest, &result)) {
+            is_lost = key_result_is_dropped(&result);
+        }
+    }
+    return is_lost;
+}
+
 void write_path_explain_txn(struct write_path *writes,
                             struct cs_view branches,
                             struct response *response)
@@ -405,6 +419,7 @@ void write_path_finish(struct write_path *writes,
         response->is_gone =
             kv_has_ended_lock(replica_state(writes->replica), &command, response);
     }
+    const bool is_lost = has_lost_reads(response);
     if (waiter->operation == OP_TXN) {
         complete_txn(response);
     } else if (waiter->operation == OP_SESSION) {
@@ -426,6 +441,16 @@ void write_path_finish(struct write_path *writes,
         response->detail = view_of_text(writes->failure.message.text);
     } else if (status == CS_PRECONDITION) {
         explain_failure(writes, waiter, response);
+    } else if (is_lost) {
+        response->result.status = CS_RESULT_LOST;
+        (void)error_set(
+            &writes->failure.message,
+            "the write was applied as revision %llu, but its response has "
+            "lost what it read: a repeated request gets no value above 1 KiB, "
+            "and none that may have been erased. Do not repeat the write. The "
+            "history may have the previous values",
+            (unsigned long long)response->revision);
+        response->detail = view_of_text(writes->failure.message.text);
     }
     responder_finish(writes->responder, waiter, response);
 }
