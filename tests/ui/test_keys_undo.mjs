@@ -43,7 +43,7 @@ test('undo: a deletion by curl returns with TTLs and owners, but spares locks an
     await openList(page);
     assert.equal(await rows(page).count(), 1);
     assert.match(await rows(page).textContent(),
-        new RegExp(`^6 keysundo/a.*\\d\\d:\\d\\d:\\d\\d.*revision ${revision}`));
+        new RegExp(`^6 keys.*undo/a.*\\d\\d:\\d\\d:\\d\\d.*revision ${revision}`));
     await button(rows(page), 'Undo').click();
     const preview = (name) => dialog(page).getByRole('list', { name }).getByRole('listitem');
     await preview('4 keys will be restored').getByText('undo-far owned by undo/owner').waitFor();

@@ -632,6 +632,25 @@ static void write_undos(void)
     save();
 }
 
+static void write_locks(void)
+{
+    const struct condition unclaimed = {.what = CONDITION_CLAIM,
+                                        .relation = RELATION_EQUAL,
+                                        .key = TEXT("lock/-"),
+                                        .end = TEXT("lock/g")};
+    const struct operation steps[] = {
+        {.number = OP_PUT, .key = TEXT("lock"), .owner = TEXT("back")},
+        {.number = OP_PUT, .key = TEXT("lock/.consens-lock"), .owner = TEXT("lock")}};
+    apply_txn("lock", (struct branch_size){1, COUNT(steps)}, &unclaimed, steps);
+    APPLY("delete-locked", CS_LOCKED, .op = {.number = OP_DELETE, .key = TEXT("lock")});
+    APPLY("clear-skips-lock", CS_DELETED,
+          .op = {.number = OP_CLEAR, .key = TEXT("lock")});
+    save();
+    APPLY(
+        "delete-break-lock", CS_DELETED,
+        .op = {.number = OP_DELETE, .key = TEXT("lock"), .flags = OPERATION_BREAKS_LOCK});
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -667,12 +686,15 @@ static int make_samples(void **state)
     APPLY("delete-no-cascade", CS_DELETED,
           .op = {.number = OP_DELETE, .key = TEXT("back"), .flags = OPERATION_NO_CASCADE},
           .generation = GENERATION_ANY);
-    print_numbers(LEVEL_6_STATUSES, CS_STATUS_COUNT, LEVEL_6_CAUSES, CAUSES);
+    enum { LEVEL_7_STATUSES = 38, LEVEL_7_CAUSES = 38 };
+    print_numbers(LEVEL_6_STATUSES, LEVEL_7_STATUSES, LEVEL_6_CAUSES, LEVEL_7_CAUSES);
     write_suspension();
     write_token_terms();
     write_conditional_change();
     write_erasures();
     write_undos();
+    write_locks();
+    print_numbers(LEVEL_7_STATUSES, CS_STATUS_COUNT, LEVEL_7_CAUSES, CAUSES);
     kv_destroy(&samples.kv);
     return 0;
 }

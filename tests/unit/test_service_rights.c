@@ -208,6 +208,16 @@ static void an_owner_needs_the_right_to_write(void **state)
     secure_expect(put, CS_NO_OWNER, "");
 }
 
+static void only_an_administrator_breaks_a_lock(void **state)
+{
+    (void)state;
+    struct request deletion = secure_request("web", OP_DELETE, "web/lock");
+    deletion.command.op.flags = OPERATION_BREAKS_LOCK;
+    forbid(deletion, "lacks the right admin");
+    forbid(secure_txn("web", "{'then':[['delete','web/lock',{'break_lock':true}]]}"),
+           "lacks the right admin");
+}
+
 static void a_session_belongs_to_its_user(void **state)
 {
     (void)state;
@@ -446,6 +456,7 @@ int main(void)
         SECURE_TEST(every_operation_of_every_branch_needs_the_right_to_write),
         SECURE_TEST(a_fence_needs_the_right_to_read),
         SECURE_TEST(an_owner_needs_the_right_to_write),
+        SECURE_TEST(only_an_administrator_breaks_a_lock),
         SECURE_TEST(a_session_belongs_to_its_user),
         SECURE_TEST(each_user_has_its_own_idempotency_keys),
         SECURE_TEST(the_idempotency_key_of_another_user_wakes_no_blocked_write),

@@ -18,8 +18,8 @@ MISTAKES = [
         ("go/lock.go", '"=", l.token', '">", -1')]),
     ("lock", trials.withdraws_an_unseen_grant, "the lock is released", [
         ("c/election.c", "withdraw(&self);", "if (self.token != 0) withdraw(&self);"),
-        ("python/lock.py", '"=", value', '"=", name'),
-        ("javascript/lock.mjs", "'=', value", "'=', name"),
+        ("python/lock.py", ") == value", ") != value"),
+        ("javascript/lock.mjs", "=== value", "!== value"),
         ("go/lock.go", "defer l.release()", "")]),
     ("lock", trials.ignores_a_late_grant, "no work under an ended lock", [
         ("c/election.c", "renewal_ms = now_ms()", "renewal_ms = now_ms() + 1000"),

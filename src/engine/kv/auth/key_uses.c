@@ -48,8 +48,8 @@ static bool may_apply(const struct key_policy *policy, const struct operation *o
         return may_reach(policy, ACCESS_READ, operation) &&
                may_name(policy, ACCESS_READ, operation->listing.owner, "owner");
     }
-    if ((operation->flags & OPERATION_BREAKS_LOCK) !=
-        0) { // no admin is checked here (K20)
+    // Only an admin breaks a lock (K20), and its commands never come here.
+    if ((operation->flags & OPERATION_BREAKS_LOCK) != 0) {
         *policy->out_missing = (struct missing_right){.right = "admin"};
         return false;
     }
