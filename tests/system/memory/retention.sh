@@ -16,6 +16,7 @@ write_mb() { code -XPUT "$(url 0)/large?timeout=[10001-$((10000 + $1))]ms" --dat
 mark() { put 0 k old >/dev/null && revision=$(field 0 revision) && put 0 k new >/dev/null; }
 read_mark() { get 0 k "?revision=$revision"; }
 is_lost() { [[ $(read_mark) == *'is no longer in'* ]]; }
+has_compacted() { [ "$(body_of 0 /-/status | jq '.disk.snapshot_slot // 0')" -ge "$applied" ]; }
 cuts() { grep -c event=retention_cut "$work/node-0.log"; }
 limit() { field_of "$(body_of 0 /-/limits)" "$1"; }
 
@@ -30,7 +31,9 @@ is 'the limits show the retention and the cap' '604800000 67108864' "$(limit his
 mark
 write_mb 24
 is 'the history grows beyond its default size' old "$(read_mark)"
+applied=$(field 0 applied)
 code "$(url 0)/-/snapshot" >/dev/null
+until_true 30 has_compacted
 restart CONSENS_LIMITS_RETENTION=7d
 like 'a restart loads the history from before the snapshot' event=history_loaded "$(cat "$work/node-0.log")"
 is '... and still has the change' 'old 0' "$(read_mark) $(cuts)"

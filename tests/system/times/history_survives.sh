@@ -2,13 +2,6 @@
 # The history survives backups and a crash of all nodes (V4), and a node that has lost it says so.
 # shellcheck source=tests/system/times/lib.sh
 . "$(dirname "$0")/lib.sh"
-status() { curl -sS -m 10 "$(url "$1")/-/status" | jq -r "$2"; } # node, filter
-has_compacted() { [ "$(status "$1" '.disk.snapshot_slot // 0')" -ge "$2" ]; }
-back_up() { # waits until the log continues from the backup's snapshot
-    local slot
-    slot=$(field "$1" applied)
-    curl -sS -m 30 -o /dev/null "$(url "$1")/-/snapshot" && until_true 30 has_compacted "$1" "$slot"
-}
 has_revision() { [ "$(field "$1" revision)" -ge "$2" ]; }
 back_up_all() {
     local i revision

@@ -31,3 +31,11 @@ mark() {
     local second
     until_true 30 next_second_is_recorded "$@" && utc "$second"
 }
+
+status() { curl -sS -m 10 "$(url "$1")/-/status" | jq -r "$2"; } # node, filter
+has_compacted() { [ "$(status "$1" '.disk.snapshot_slot // 0')" -ge "$2" ]; }
+back_up() { # waits until the log continues from the backup's snapshot
+    local slot
+    slot=$(field "$1" applied)
+    curl -sS -m 30 -o /dev/null "$(url "$1")/-/snapshot" && until_true 30 has_compacted "$1" "$slot"
+}
