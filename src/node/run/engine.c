@@ -11,6 +11,7 @@
 #include "base/limits/descriptors.h"
 #include "base/limits/memory.h"
 #include "base/log.h"
+#include "base/sleep.h"
 #include "engine/paxos/sync_times.h"
 #include "engine/replica/origin.h"
 #include "engine/service/reports/endpoints.h"
@@ -186,6 +187,25 @@ static void fail_disk(struct engine *engine, const char *message)
     engine->exit_code = ENGINE_EXIT_DISK_FAILED;
 }
 
+/*
+ * Ends the run once the process has slept, which drops all that waits in its sockets and queues
+ * (X10). False: the engine must read and send nothing more.
+ */
+static bool may_go_on(struct engine *engine)
+{
+    uint64_t gap_ms = sleep_measure_ms(&engine->progress->awake_ms, clock_boot_ms());
+    starting_note_gap(engine->starting, gap_ms);
+    if (gap_ms >= SLEEP_MS && engine->exit_code == ENGINE_EXIT_OK) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=slept seconds=%llu meaning=\"this process was stopped or its "
+                 "machine suspended. It restarts, so that it runs no outdated request\"",
+                 (unsigned long long)gap_ms / 1000);
+        atomic_store(&engine->progress->is_ending, true);
+        engine->exit_code = ENGINE_EXIT_AGAIN;
+    }
+    return engine->exit_code == ENGINE_EXIT_OK;
+}
+
 /* `reason` says why the log cannot grow, or is NULL if it can. */
 static void on_space(struct engine *engine, const char *reason)
 {
@@ -299,7 +319,8 @@ static void drain_frames(struct engine *engine)
     struct cs_view frame = {0};
     size_t bytes = 0;
     for (int i = 0; i < DRAIN_MAX && bytes < DRAIN_BYTES_MAX; i++) {
-        if (!peers_receive(engine->peers, &frame)) {
+        // A run that has slept must not reply to a new heartbeat: the leader would trust it again.
+        if (!peers_receive(engine->peers, &frame) || !may_go_on(engine)) {
             return;
         }
         bytes += frame.bytes;
@@ -384,10 +405,13 @@ static void turn(struct engine *engine, uint64_t until_ms)
         smaller(service_next_tick_ms(service), routers_next_turn_ms(engine));
     poll_set_wait(&engine->input.set,
                   smaller(minus(smaller(next_ms, until_ms), now_ms), POLL_MAX_MS));
+    if (!may_go_on(engine)) {
+        return;
+    }
     routers_read_monitors(engine);
     security_update(engine);
     drain_inputs(engine);
-    if (engine->exit_code != ENGINE_EXIT_OK) {
+    if (!may_go_on(engine)) {
         return; // nothing is acknowledged after a failed write (I22)
     }
     now_ms = clock_now_ms();
@@ -568,7 +592,9 @@ int engine_run(struct engine *engine)
     fill_poll_set(engine);
     etcd_join_watch(engine, clock_now_ms());
     service_on_tick(engine->service, clock_now_ms());
-    starting_resume(engine);
+    if (may_go_on(engine)) {
+        starting_resume(engine);
+    }
     while (engine->exit_code == ENGINE_EXIT_OK) {
         bool is_stopping = atomic_load(&engine->is_stop_requested);
         if (replica_halt(engine->replica) != PAXOS_HALT_NONE) {
