@@ -147,6 +147,7 @@ make_service(struct world *world, struct node *node, const struct wal_recovery *
         .context = &contexts[node->index],
         .respond = answer,
         .audit = auditing_take_line,
+        .audit_backlog = auditing_backlog,
         .send_event = tell,
         .wall_us = world->promises != nullptr ? promises_wall_clock(node)
                                               : tokens_clock_of(world, node)};

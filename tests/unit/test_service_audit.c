@@ -64,6 +64,7 @@ static void administration_is_logged_with_its_result(void **state)
         "event=audit user=ops address=::1 operation=token_rm key=\"none\" "
         "result=not_found\n"
         "event=audit user=ops address=::1 operation=tokens result=ok\n"
+        "event=audit user=ops address=::1 operation=snapshot slot=2 result=ordered\n"
         "event=audit user=ops address=::1 operation=snapshot slot=2 result=stopping\n");
 }
 
@@ -268,8 +269,11 @@ static void each_reader_of_a_backup_is_logged_once(void **state)
         part.offset = i * CLIENT_PART_ALIGN_BYTES;
         secure_expect(part, CS_STOPPING, "");
     }
-    assert_int_equal(count_logged("user=root address=::1 operation=snapshot slot=2 "), 1);
-    assert_int_equal(count_logged("user=ops address=::1 operation=snapshot slot=2 "), 1);
+    assert_int_equal(
+        count_logged("user=root address=::1 operation=snapshot slot=2 result=ordered"),
+        1);
+    assert_int_equal(
+        count_logged("user=ops address=::1 operation=snapshot slot=2 result=ordered"), 1);
 }
 
 static struct audit_backlog backlog(void *context)
@@ -302,21 +306,66 @@ static void a_log_that_is_behind_refuses_only_writes(void **state)
     assert_int_equal(secure.share, LOG_SHARE_ADMINISTRATION);
 }
 
-static void a_request_that_bypasses_the_log_waits_for_its_line(void **state)
+static struct request brake_web(const char *name)
+{
+    struct request request = secure_request(name, OP_BRAKE, "");
+    request.command.op.value =
+        view_of_text("{\"caller\":\"web\",\"rate\":0,\"seconds\":9}");
+    return request;
+}
+
+static void every_node_logs_an_order_but_claims_no_outcome(void **state)
 {
     (void)state;
+    show_backlog(); // no line is ever written, and none needs to be
+    secure_add("ops", "{'admin':true}");
+    const uint64_t revision =
+        kv_revision(replica_state(secure.nodes->node[secure.leader].replica));
+    secure_expect(secure_request("ops", OP_MEMBER_REMOVE, "n9"), CS_NOT_FOUND, "");
+    secure_expect(secure_request("root", OP_LEADER, "n9"), CS_MALFORMED, "");
+    assert_string_equal(
+        strchr(logged_by_follower(), '\n') + 1,
+        "event=audit user=ops address=- operation=member_remove key=\"n9\" "
+        "result=ordered\n"
+        "event=audit user=root address=- operation=leader key=\"n9\" result=ordered\n");
+    secure_expect(brake_web("ops"), CS_OK, "");
+    assert_non_null(strstr(logged_by_follower(), "rate=0 seconds=9 result=ordered"));
+    assert_int_equal(
+        count_logged("::1 operation=member_remove key=\"n9\" result=ordered"), 1);
+    assert_int_equal(
+        count_logged("::1 operation=member_remove key=\"n9\" result=not_found"), 1);
+    assert_int_equal(
+        kv_revision(replica_state(secure.nodes->node[secure.leader].replica)), revision);
+}
+
+static void no_client_can_send_the_entry_of_an_order(void **state)
+{
+    (void)state;
+    struct request forged = secure_request("root", OP_MEMBER_ENTRY, "");
+    forged.command.op.value = view_of_text(" operation=leader");
+    forged.is_etcd = true;
+    secure_expect(forged, CS_FORBIDDEN, "");
+    assert_string_equal(logged_by_follower(), "");
+}
+
+static void on_a_full_disk_an_order_waits_for_its_line(void **state)
+{
+    (void)state;
+    const struct service *service = secure.nodes->node[secure.leader].service;
     show_backlog();
-    uint64_t ticket = secure_send(secure.leader, secure_request("root", OP_TOKENS, ""));
+    replica_on_space(service->replica, "its disk is full");
+    secure_expect(brake_web("root"), CS_TIMED_OUT, "audit log");
+    uint64_t ticket = secure_send(secure.leader, brake_web("root"));
     nodes_run(secure.nodes, 500);
-    assert_int_equal(count_logged("operation=tokens result=ok"), 1);
-    assert_null(nodes_answer_to(secure.nodes, ticket));
+    assert_int_equal(count_logged("seconds=9 result=ordered"), 2);
+    assert_int_equal(service->brakes.count, 0);
     secure.backlog.shares[LOG_SHARE_ADMINISTRATION].written_count =
         secure.backlog.shares[LOG_SHARE_ADMINISTRATION].queued_count;
-    nodes_run(secure.nodes, 2);
-    assert_non_null(nodes_answer_to(secure.nodes, ticket));
-    secure_await(ticket, CS_OK, "\"web\"");
-    secure_expect(secure_request("root", OP_TOKENS, ""), CS_OK,
-                  "\"web\""); // not for ever
+    secure_await(ticket, CS_OK, "");
+    assert_int_equal(service->brakes.count, 1);
+    secure.backlog.is_stalled = true; // stderr may be a file on that disk
+    secure_expect(brake_web("root"), CS_OK, "");
+    assert_null(strstr(logged_by_follower(), "event=audit"));
 }
 
 static void every_node_logs_a_write_with_its_whole_effect(void **state)
@@ -468,7 +517,9 @@ int main(void)
         SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
         SECURE_TEST(each_reader_of_a_backup_is_logged_once),
         SECURE_TEST(a_log_that_is_behind_refuses_only_writes),
-        SECURE_TEST(a_request_that_bypasses_the_log_waits_for_its_line),
+        SECURE_TEST(every_node_logs_an_order_but_claims_no_outcome),
+        SECURE_TEST(no_client_can_send_the_entry_of_an_order),
+        SECURE_TEST(on_a_full_disk_an_order_waits_for_its_line),
         SECURE_TEST(every_node_logs_a_write_with_its_whole_effect),
         SECURE_TEST(a_token_is_logged_with_all_its_rights),
         SECURE_TEST(a_user_that_removes_itself_is_named),

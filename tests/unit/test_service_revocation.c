@@ -244,6 +244,71 @@ static void a_removal_stops_the_orders_that_wait(void **state)
     assert_int_equal(view->voters, 7);
 }
 
+static bool brings_no_entry(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    static struct wire_frame unpacked;
+    assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &unpacked), WIRE_OK);
+    return frame->to != secure.follower || unpacked.kind != WIRE_CORE ||
+           unpacked.core.entry_count == 0;
+}
+
+static bool brings_no_entry_or_order(void *context, const struct nodes_frame *frame)
+{
+    return brings_no_entry(context, frame) && is_no_order(context, frame);
+}
+
+static void a_node_that_lags_repeats_no_order(void **state)
+{
+    (void)state;
+    const char *own = name_at(secure.follower);
+    secure_add("ops", "{'admin':true}");
+    secure.nodes->filter = is_no_order;
+    (void)secure_send(secure.follower, secure_request("ops", OP_MEMBER_DEMOTE, own));
+    (void)secure_send(secure.follower, secure_request("ops", OP_LEADER, own));
+    nodes_run(secure.nodes, 50);
+    secure.nodes->filter = brings_no_entry_or_order;
+    secure_remove("ops");
+    nodes_run(secure.nodes, 1200);
+    secure.nodes->filter = brings_no_entry;
+    nodes_run(secure.nodes, 800);
+    const struct paxos_view *view =
+        replica_view(secure.nodes->node[secure.leader].replica);
+    assert_int_equal(view->leader_index, secure.leader);
+    assert_int_equal(view->voters, 7);
+}
+
+static void without_an_entry_a_removed_admin_is_refused_too(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    nodes_run(secure.nodes, 20);
+    replica_on_space(secure.nodes->node[secure.follower].replica, "its disk is full");
+    secure_cut_follower(true);
+    secure_remove("ops");
+    const uint64_t tickets[] = {
+        secure_send(secure.follower, secure_request("ops", OP_LEADER, "n9")),
+        secure_send(secure.follower, brake("ops")),
+    };
+    nodes_run(secure.nodes, 10);
+    replica_on_space(secure.nodes->node[secure.follower].replica, nullptr);
+    secure_cut_follower(false);
+    for (size_t i = 0; i < sizeof tickets / sizeof tickets[0]; i++) {
+        secure_assert_bare(secure_await(tickets[i], CS_UNAUTHORIZED, "revoked"));
+    }
+    assert_null(strstr((const char *)secure.audit.data, "result=ordered"));
+}
+
+static void an_order_goes_on_if_its_entry_is_not_applied(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        secure.nodes->node[seat].is_disk_held = true;
+    }
+    secure_expect(brake("root"), CS_OK, "");
+}
+
 static void a_blocked_write_of_a_dropped_root_is_not_tried_again(void **state)
 {
     (void)state;
@@ -288,6 +353,9 @@ int main(void)
         SECURE_TEST(a_lagging_node_takes_no_order_of_a_removed_admin),
         SECURE_TEST(without_a_quorum_only_root_sets_a_brake),
         SECURE_TEST(a_removal_stops_the_orders_that_wait),
+        SECURE_TEST(a_node_that_lags_repeats_no_order),
+        SECURE_TEST(without_an_entry_a_removed_admin_is_refused_too),
+        SECURE_TEST(an_order_goes_on_if_its_entry_is_not_applied),
         SECURE_TEST(a_blocked_write_of_a_dropped_root_is_not_tried_again),
         SECURE_TEST(a_sweep_of_many_watches_takes_several_turns),
     };

@@ -132,8 +132,9 @@ static bool await_barrier(struct authorizer *authorizer,
 static bool bypasses_log(const struct request *request)
 {
     uint32_t number = request->command.op.number;
-    return op_row_of(number)->kind == OP_IS_ORDER || number == OP_BRAKE ||
-           number == OP_CALLERS || number == OP_WAITERS;
+    bool has_effect = op_row_of(number)->kind == OP_IS_ORDER || number == OP_BRAKE;
+    return (has_effect && request->order_step != ORDER_NEW) || number == OP_CALLERS ||
+           number == OP_WAITERS;
 }
 
 /* True once a barrier has passed. Otherwise the request is postponed, or refused. */
@@ -178,6 +179,9 @@ static bool is_for_accounts(const struct postponed_request *copy)
 enum attempt authorizer_attempt_of(const struct authorizer *authorizer,
                                    const struct postponed_request *copy)
 {
+    if (copy->reason == POSTPONED_FOR_ORDER) {
+        return copy->order.is_logged ? ATTEMPT_CONFIRMED : ATTEMPT_FIRST;
+    }
     if (!is_for_accounts(copy)) {
         return ATTEMPT_FIRST;
     }
@@ -250,7 +254,7 @@ static bool begin_audit(struct authorizer *authorizer,
                               limit_count_refusal(RESOURCE_AUDIT_LOG));
         return false;
     }
-    from->audit_entry = audit_begin(authorizer->audit, subject, now_ms);
+    from->audit_entry = audit_begin(authorizer->audit, subject);
     return true;
 }
 

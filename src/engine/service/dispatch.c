@@ -286,10 +286,12 @@ static void check_and_serve(struct service *service,
                             enum attempt attempt)
 {
     struct requester from = requester_of(&service->settings, client, request);
+    orders_choose_way(&service->orders, request);
     if (!authorizer_can_check(&service->authorizer, &from, request, attempt) ||
         (request->caller.kind == CREDENTIAL_PASSWORD &&
          !password_callers_replace(&service->passwords, client, request)) ||
-        !authorizer_check(&service->authorizer, &from, request, attempt)) {
+        !authorizer_check(&service->authorizer, &from, request, attempt) ||
+        !orders_admit(&service->orders, &from, request)) {
         return;
     }
     from.identity.row =
@@ -302,7 +304,8 @@ static void check_and_serve(struct service *service,
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
             "only a node announces its URL: change its setting etcd instead");
-    } else if (request->command.op.number == OP_MEMBER_ENTRY && !request->is_etcd) {
+    } else if (request->command.op.number == OP_MEMBER_ENTRY &&
+               (!request->is_etcd || audit_is_order(&request->command.op))) {
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
             "only etcd's API changes the member table: use etcdctl member");
@@ -355,6 +358,9 @@ static bool judge(const struct service *service,
     if (copy->reason == POSTPONED_FOR_PASSWORD) {
         *out_status = copy->login.status;
         return copy->login.is_over;
+    }
+    if (copy->reason == POSTPONED_FOR_ORDER) {
+        return orders_judge(&service->orders, copy);
     }
     return copy->reason == POSTPONED_FOR_ETCD
                ? etcd_admission_judge(&service->etcd_admission, copy, out_status)

@@ -36,6 +36,8 @@ void endings_refuse_postponed(struct service *service,
                               status);
     } else if (copy->reason == POSTPONED_FOR_PASSWORD) {
         password_callers_refuse(&service->passwords, copy, status);
+    } else if (copy->reason == POSTPONED_FOR_ORDER) {
+        orders_refuse(&service->orders, copy, status);
     } else {
         authorizer_refuse(&service->authorizer, copy, status);
     }

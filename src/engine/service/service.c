@@ -105,6 +105,9 @@ static void command_applied(void *context,
     if (service->responder.charges.orphans.bytes > 0) {
         charges_end_kept(&service->responder.charges, request_id, 0);
     }
+    if (audit_is_order(&command->op)) {
+        orders_note_applied(&service->orders, request_id, response);
+    }
     if (service->undo.count > 0) {
         lock_undo_note_applied(&service->undo, request_id, &response->result);
     }
@@ -263,6 +266,7 @@ static void connect_parts(struct service *service)
     service->writes.pacer.responder = responder;
     queue_positions_init(&service->writes.positions);
     lock_undo_init(&service->undo, &service->writes);
+    service->orders = (struct orders){replica, responder, &service->postponed};
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
     service->changes =
         (struct member_changes){.replica = replica, .responder = responder};
@@ -507,7 +511,6 @@ void service_flush(struct service *service, uint64_t now_ms)
     brakes_flush(&service->brakes);
     usage_flush(&service->responder.usage, now_ms);
     audit_flush(&service->audit, now_ms);
-    audit_wait_flush(&service->responder.audited, &service->responder.callbacks, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);
     token_uses_flush(&service->callers, &service->writes);
@@ -552,7 +555,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, is_busy(service));
     if (service->reads.ready.has_waiters || service->writes.pacer.lanes.has_waiters ||
-        service->responder.audited.first != NULL) {
+        service->postponed.lists[POSTPONED_FOR_ORDER].count > 0) {
         next_ms = smaller(next_ms,
                           now_ms + 1); // neither a front nor the log reports its progress
     }
@@ -626,7 +629,6 @@ bool service_is_drained(const struct service *service)
         is_alone &= !paxos_member_of(replica_core(replica), member).is_answering;
     }
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
-           service->responder.audited.first == NULL &&
            postponed_next(&service->postponed, NULL) == NULL &&
            service->undo.count == 0 && (!replica_is_candidate(replica) || is_alone);
 }

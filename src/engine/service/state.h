@@ -10,6 +10,7 @@
 #include "engine/service/admin/backups.h"
 #include "engine/service/admin/handover.h"
 #include "engine/service/admin/member_changes.h"
+#include "engine/service/admin/orders.h"
 #include "engine/service/admin/top_and_brake.h"
 #include "engine/service/authorizer.h"
 #include "engine/service/etcd_admission.h"
@@ -37,6 +38,7 @@ struct service {
     struct revision_pins pins;
     struct write_path writes;
     struct lock_undo undo;
+    struct orders orders;
     struct handovers handovers;
     struct member_changes changes;
     struct backups backups;

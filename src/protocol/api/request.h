@@ -101,6 +101,9 @@ enum { PERMIT_BACKUP_SENT = 2 };
 
 enum request_consistency { REQUEST_LINEARIZABLE = 0, REQUEST_LOCAL = 1 };
 
+// How far the node has recorded an order (engine/service/admin/orders.h).
+enum order_step : uint8_t { ORDER_NEW = 0, ORDER_UNLOGGED, ORDER_RECORDED };
+
 struct past {           // the revision that a read shows; all 0: the current one
     uint64_t revision;  // exactly this one, or the read fails
     uint64_t preferred; // this one while the history has it, else the current one
@@ -143,6 +146,7 @@ struct request {
     int descriptor;         // of the client's connection, set by the port; 0: unknown
     bool is_lock_txn;       // txn_takes_lock()
     bool takes_lock;        // a put that also creates the marker of a lock (K19)
+    enum order_step order_step; // set by the service
     struct past past;
     struct watching watching;
     struct undoing undoing;

@@ -7,6 +7,7 @@
  *
  * An entry is valid if its id is not 0, it has a name unless it is only reserved, and its texts are
  * printable ASCII within the limits below. A change has one entry, except for ENTRY_FOUND.
+ * A value that begins with a space must stay invalid: it names an order (U31).
  *
  * Thread: any.
  */

@@ -130,22 +130,32 @@ static void add_request(struct cs_buffer *out, const struct audit_subject *subje
     audit_add_operation(out, &operation);
 }
 
-/* False if the same line, with user, address and slot, was logged in this AUDIT_READER_MS. */
-static bool note_reader(struct audit *audit, uint64_t now_ms)
+/* Stays the same for a line, with user, address and slot, during one AUDIT_READER_MS. */
+static uint64_t digest_reader(const struct audit *audit, struct cs_view line)
 {
-    uint64_t digest =
-        digest_64(audit->line.data, audit->line.bytes, now_ms / AUDIT_READER_MS);
-    for (uint32_t i = 0; i < AUDIT_READERS; i++) {
-        if (audit->readers[i] == digest) {
-            return false;
-        }
-    }
-    audit->readers[audit->next_reader++ % AUDIT_READERS] = digest;
-    return true;
+    return digest_64(line.data, line.bytes,
+                     replica_now_ms(audit->replica) / AUDIT_READER_MS);
 }
 
-struct audit_entry *
-audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t now_ms)
+static bool is_known_reader(const struct audit *audit, struct cs_view line)
+{
+    const uint64_t digest = digest_reader(audit, line);
+    bool is_known = false;
+    for (uint32_t i = 0; i < AUDIT_READERS; i++) {
+        is_known |= audit->readers[i] == digest;
+    }
+    return is_known;
+}
+
+void audit_note_reader(struct audit *audit, const struct audit_entry *begun)
+{
+    if (begun->operation == OP_SNAPSHOT) {
+        audit->readers[audit->next_reader++ % AUDIT_READERS] =
+            digest_reader(audit, view_of(begun->lines, begun->bytes));
+    }
+}
+
+struct audit_entry *audit_begin(struct audit *audit, const struct audit_subject *subject)
 {
     const struct request *request = subject->request;
     struct cs_buffer *text = &audit->line;
@@ -158,7 +168,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
     }
     if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
         audit_add_number(text, "slot", request->snapshot_slot);
-        if (request->offset != 0 && !note_reader(audit, now_ms)) {
+        if (request->offset != 0 && is_known_reader(audit, view_of_buffer(text))) {
             return NULL;
         }
     }
@@ -170,7 +180,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
     return begun;
 }
 
-bool audit_finish(struct audit *audit,
+void audit_finish(struct audit *audit,
                   const struct audit_entry *begun,
                   const struct response *response)
 {
@@ -179,7 +189,49 @@ bool audit_finish(struct audit *audit,
     audit_add_outcome(&audit->tail, response);
     emit_entry(audit, view_of(begun->lines, begun->bytes),
                (struct audit_line){share, .is_admitted = share == LOG_SHARE_WRITES});
-    return !op_is_write(begun->operation) && response->result.status == CS_OK;
+}
+
+/* ---- orders ---- */
+
+// The outcome gets a line of its own, from the node that has the request.
+static const char ORDERED[] = " result=ordered";
+
+/* The member table refuses such a value in every release, so the entry needs no cluster level. */
+struct operation audit_describe_order(const struct audit_entry *begun)
+{
+    return (struct operation){.number = OP_MEMBER_ENTRY,
+                              .value = view_of(begun->lines + begun->caller_bytes,
+                                               begun->bytes - begun->caller_bytes)};
+}
+
+bool audit_is_order(const struct operation *operation)
+{
+    return operation->number == OP_MEMBER_ENTRY &&
+           view_begins_with(operation->value, view_of_text(" operation="));
+}
+
+static struct audit_backlog find_backlog(const struct audit *audit)
+{
+    const struct service_callbacks *callbacks = audit->callbacks;
+    return callbacks->audit_backlog != nullptr
+               ? callbacks->audit_backlog(callbacks->context)
+               : (struct audit_backlog){};
+}
+
+uint64_t audit_order(struct audit *audit, const struct audit_entry *begun)
+{
+    audit->tail.bytes = 0;
+    text_append(&audit->tail, ORDERED);
+    emit_entry(audit, view_of(begun->lines, begun->bytes),
+               (struct audit_line){.share = LOG_SHARE_ADMINISTRATION});
+    return find_backlog(audit).shares[LOG_SHARE_ADMINISTRATION].queued_count;
+}
+
+bool audit_awaits_line(const struct audit *audit, uint64_t line_count)
+{
+    const struct audit_backlog backlog = find_backlog(audit);
+    return !backlog.is_stalled &&
+           backlog.shares[LOG_SHARE_ADMINISTRATION].written_count < line_count;
 }
 
 /* ---- commands that this node applies ---- */
@@ -260,7 +312,8 @@ static void describe_single(struct audit *audit,
 static bool has_run(const struct operation *operation, enum cs_status status)
 {
     return status_applied(status) == CS_APPLIED_YES ||
-           (status == CS_NOT_FOUND && operation->number == OP_TXN);
+           (status == CS_NOT_FOUND && operation->number == OP_TXN) ||
+           audit_is_order(operation);
 }
 
 /* A break gets its line under any settings (K20). */
@@ -299,10 +352,14 @@ bool audit_command(struct audit *audit,
                          find_author(replica_state(audit->replica), command),
                          view_of(NULL, 0), view_of(NULL, 0));
     }
-    audit_add_operation(&audit->entry, operation);
-    if (operation->number == OP_TXN) {
+    if (audit_is_order(operation)) {
+        buffer_append(&audit->entry, operation->value.data, operation->value.bytes);
+        text_append(&audit->entry, ORDERED);
+    } else if (operation->number == OP_TXN) {
+        audit_add_operation(&audit->entry, operation);
         describe_txn(audit, response);
     } else {
+        audit_add_operation(&audit->entry, operation);
         describe_single(audit, operation, response);
     }
     char place[64];

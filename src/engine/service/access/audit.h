@@ -4,6 +4,7 @@
  *
  *   event=audit user=ops address=::1 operation=token_rm key="web" result=deleted entry=9.0
  *   event=audit user=web address=- operation=put key="a" result=created revision=7 entry=9.1
+ *   event=audit user=ops address=::1 operation=leader key="n2" result=ordered entry=10.0
  *   event=key_removed key="web/lock" reason=expired revision=8
  *   event=keys_deleted user=web address=::1 deleted=1200 revision=8 clear="web/b/"
  *   event=refused user=web address=::1 operation=get key="db/password" result=forbidden
@@ -74,15 +75,21 @@ bool audit_covers(const struct audit *audit, uint32_t operation);
 /* True if the request's lines could be lost because of other writes, so it must be refused. */
 bool audit_is_behind(const struct audit *audit, const struct audit_subject *subject);
 /* The caller frees the entry. NULL: a part of a backup whose reader was just logged. */
-struct audit_entry *
-audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t now_ms);
-/*
- * Logs an outcome that audit_command() has not. True: the response must
- * wait for the line (audit_wait.h).
- */
-bool audit_finish(struct audit *audit,
+struct audit_entry *audit_begin(struct audit *audit, const struct audit_subject *subject);
+/* Logs an outcome that audit_command() has not. */
+void audit_finish(struct audit *audit,
                   const struct audit_entry *begun,
                   const struct response *response);
+
+/* The operation that names an order in the log (U31). It points into `begun`. */
+struct operation audit_describe_order(const struct audit_entry *begun);
+bool audit_is_order(const struct operation *operation);
+/* Logs an order that has no entry (U32). Returns the argument for audit_awaits_line(). */
+uint64_t audit_order(struct audit *audit, const struct audit_entry *begun);
+/* True while that line is unwritten, unless stderr is stalled. */
+bool audit_awaits_line(const struct audit *audit, uint64_t line_count);
+/* Once an order is recorded. The next parts of a backup then need no line for a while. */
+void audit_note_reader(struct audit *audit, const struct audit_entry *begun);
 
 /*
  * Logs a command that has just been applied, if it is covered and has succeeded. `begun` is the

@@ -2,6 +2,7 @@
 
 #include "engine/paxos/member.h"
 #include "engine/paxos/member_health.h"
+#include "engine/service/admin/orders.h"
 #include "engine/service/members/advice.h"
 #include "engine/service/members/member_set.h"
 
@@ -124,6 +125,8 @@ void handover_flush(struct handovers *handovers)
     waiter = handovers->waiting.last;
     if (waiter != NULL && replica_now_ms(handovers->replica) >= handovers->ask_at_ms) {
         handovers->ask_at_ms = replica_now_ms(handovers->replica) + REPLICA_ASK_AGAIN_MS;
-        replica_hand_over(handovers->replica, waiter->target);
+        if (orders_may_send(handovers->responder, waiter)) {
+            replica_hand_over(handovers->replica, waiter->target);
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "engine/paxos/member.h"
+#include "engine/service/admin/orders.h"
 #include "engine/service/members/advice.h"
 #include "engine/service/members/member_set.h"
 #include "engine/service/members/unavailability.h"
@@ -173,7 +174,8 @@ void member_changes_flush(struct member_changes *changes)
     end_hopeless(changes);
     if (changes->waiting.first != NULL && now_ms >= changes->ask_at_ms) {
         changes->ask_at_ms = now_ms + REPLICA_ASK_AGAIN_MS;
-        if (can_ask(changes->replica)) {
+        if (can_ask(changes->replica) &&
+            orders_may_send(changes->responder, changes->waiting.first)) {
             ask(changes, changes->waiting.first);
         }
     }

@@ -23,6 +23,8 @@ static const struct limits {
                              UINT64_MAX},
     [POSTPONED_FOR_RIGHTS] = {POSTPONED_ACCOUNTS_MAX, POSTPONED_CREDENTIAL_BYTES_MAX,
                               UINT64_MAX},
+    [POSTPONED_FOR_ORDER] = {POSTPONED_ORDERS_MAX, POSTPONED_CREDENTIAL_BYTES_MAX,
+                             UINT64_MAX},
 };
 
 void postponed_init(struct postponed *postponed, struct wait_index *index)

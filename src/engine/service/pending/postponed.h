@@ -22,6 +22,7 @@ enum postponed_reason {       // in the order in which a request may meet them
     // the node does not know, and for an account.
     POSTPONED_FOR_LOGIN,
     POSTPONED_FOR_RIGHTS,
+    POSTPONED_FOR_ORDER, // the node is recording it (orders.h)
     POSTPONED_REASONS,
 };
 
@@ -31,6 +32,7 @@ enum {
     POSTPONED_CREDENTIAL_MAX = 32,
     POSTPONED_ACCOUNTS_MAX = 1024, // for each of those two reasons
     POSTPONED_PASSWORDS_MAX = 4096,
+    POSTPONED_ORDERS_MAX = 1024,
     POSTPONED_CREDENTIAL_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES,
 };
 
@@ -45,6 +47,11 @@ struct postponed_request {
         enum cs_status status;
         uint8_t token[LOGIN_BYTES];
     } login;
+    struct {                 // of POSTPONED_FOR_ORDER
+        uint64_t entry_id;   // of the request that logs it
+        uint64_t line_count; // or it waits until so many audit lines are written
+        bool is_logged;      // its entry is applied, which serves as a barrier
+    } order;
     uint64_t arrival_ms;
     struct wait_entry entry;
     struct request request; // its views point into `data`

@@ -16,10 +16,11 @@ static void deliver(struct responder *responder,
                     const struct audit_entry *audit_entry,
                     struct response *response)
 {
-    bool awaits_line =
-        audit_entry != NULL && audit_finish(responder->audit, audit_entry, response);
     if (identity->is_node) {
         return;
+    }
+    if (audit_entry != NULL) {
+        audit_finish(responder->audit, audit_entry, response);
     }
     usage_add_response(usage_row_of(&responder->usage, identity), response);
     // A replay repeats the revision of the first response, even if that is 0.
@@ -36,11 +37,7 @@ static void deliver(struct responder *responder,
     response->knows_long_keys = kv_has_had_long_key(replica_state(responder->replica));
     identity_redact(identity, response);
     cluster_stamp(responder->replica, identity, response);
-    if (!awaits_line ||
-        !audit_wait_hold(&responder->audited, &responder->callbacks, client, response,
-                         replica_now_ms(responder->replica))) {
-        responder->callbacks.respond(responder->callbacks.context, client, response);
-    }
+    responder->callbacks.respond(responder->callbacks.context, client, response);
 }
 
 void responder_send(struct responder *responder,
@@ -427,7 +424,6 @@ void responder_finish_all(struct responder *responder)
                        (waiter->item != NULL && write_item_is_in_flight(waiter->item));
         responder_finish_error(responder, waiter, is_open ? CS_UNKNOWN : CS_STOPPING);
     }
-    audit_wait_flush(&responder->audited, &responder->callbacks, UINT64_MAX);
 }
 
 /* A small value adds little to a front's backlog, so only the get of a large one waits for it. */

@@ -15,7 +15,6 @@
 
 #include "engine/kv/store/list_page.h"
 #include "engine/service/access/audit.h"
-#include "engine/service/access/audit_wait.h"
 #include "engine/service/access/slow_log.h"
 #include "engine/service/pending/charges.h"
 #include "engine/service/pending/long_polls.h"
@@ -56,7 +55,6 @@ struct responder {
     struct charges charges;
     struct caller_usage usage;
     struct slow_log slow;
-    struct audit_wait audited;
     uint64_t refused_count;
     uint64_t failed_write_count; // submitted, and not committed in time
     struct history_misses misses;
