@@ -224,7 +224,8 @@ static const struct cli_command COMMANDS[] = {
       "   \"then\": [[\"put\", \"a\", \"1\", {\"ttl_ms\": 5000}], [\"delete\", \"b\"]],\n"
       "   \"else\": [[\"get\", \"b\"], [\"list\", \"jobs/\", {\"limit\": 1}]]}\n"
       "Applies it atomically and prints one line per operation. If \"else\" ran, that\n"
-      "is reported on stderr, or as \"branch\" with --json. Exit codes: see put.\n",
+      "is reported on stderr, or as \"branch\" with --json. printf %b decodes the\n"
+      "values. Exit codes: see put.\n",
      .operation = OP_TXN,
      .run_client = cli_run_txn},
     {.name = "edit",
@@ -325,10 +326,10 @@ static const struct cli_command COMMANDS[] = {
       "Changed keys get their old values, deleted keys return, and later keys are\n"
       "deleted. Without --yes it only shows the difference, and ends with the command\n"
       "that writes exactly that. A key with a TTL returns with the time that it had\n"
-      "left. It skips and lists keys that have changed since the preview, would have\n"
-      "expired, lack their owner or lease, or own keys that stay (exit code 3). A\n"
-      "large change takes several transactions; to continue it, repeat the command.\n"
-      "A state without keys needs --force.\n",
+      "left. It skips and lists keys that have changed since the preview, have a TTL\n"
+      "or a lease now, would have expired, lack their owner or lease, or own keys\n"
+      "that stay (exit code 3). A large change takes several transactions; to\n"
+      "continue it, repeat the command. A state without keys needs --force.\n",
      .takes = TAKES_PAST | TAKES_END | TAKES_GUARD | TAKES_SCOPE | TAKES_UNDO |
               TAKES_UNDOABLE,
      .options = cli_rollback_options,

@@ -13,8 +13,9 @@ CONSENS_ENDPOINTS=$(url 1)
 export CONSENS_ENDPOINTS
 
 # ---- TTLs, owners and fencing tokens
-{ c put web/lease 1 --ttl 1h && c put far 1 --owner web/lease && c put web/brief 1 --ttl 2s && c put witness 1 --ttl 2s; } >out
+{ c put web/lease 1 --ttl 1h && c put far 1 --owner web/lease; } >out
 token=$(c get web/lease --json | jq .created)
+c txn <<<'{"then": [["put", "web/brief", "1", {"ttl_ms": 4000}], ["put", "witness", "1", {"ttl_ms": 4000}]]}' >out
 deletion=$(revision_of clear web/)
 is_gone() { ! c get witness >out 2>&1; }
 until_true 20 is_gone
@@ -26,7 +27,7 @@ is 'the old fencing token is void' 3 "$(c put x 1 --fence "web/lease=$token" >ou
 # ---- a held lock
 c lock held/job -- true >out 2>err
 deletion=$(c history --prefix held/ --json 2>err | jq -s 'map(select(.event != "put"))[0].revision')
-is 'a lock does not return without its holder' 'held/job lock held/job/.consens-lock no_owner 0' \
+is 'a lock does not return without its holder' 'held/job lock held/job/.consens-lock lock 0' \
     "$(post "revision=$deletion&yes" | jq -r '(.changes[] | .key, .reason), .create' | xargs)"
 
 # ---- curl
