@@ -18,7 +18,7 @@ static const struct nodes_answer *run(struct command command)
 }
 
 /* The key is also the idempotency key. */
-static const struct nodes_answer *take(const char *key, uint64_t flags)
+static const struct nodes_answer *take(const char *key, uint16_t flags)
 {
     return run((struct command){
         .op = {.number = OP_DELETE, .key = view_of_text(key), .flags = flags},
@@ -35,7 +35,7 @@ static void put(const char *key, size_t bytes)
                      CS_CREATED);
 }
 
-static void assert_replay_is_lost(const char *key, uint64_t flags, uint64_t revision)
+static void assert_replay_is_lost(const char *key, uint16_t flags, uint64_t revision)
 {
     const struct response *replay = &take(key, flags)->reply;
     assert_int_equal(replay->result.status, CS_RESULT_LOST);
