@@ -54,9 +54,9 @@ enum {
 };
 
 enum {
-    // Erasures cause a snapshot only so long after the last one, and so many times its duration.
+    // Erasures cause a snapshot only so long after the last one, and later the more it writes.
     ERASURE_PAUSE_MS = 5000,
-    ERASURE_PAUSE_FACTOR = 4,
+    ERASURE_BYTES_PER_MS = 32 * 1024,
 };
 
 /* The number distinguishes this file's notices from late ones of an aborted file. */
@@ -134,9 +134,8 @@ bool replica_owes_erasure(const struct replica *replica)
 bool saves_is_erasure_due(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
-    const uint64_t pause_ms =
-        larger(ERASURE_PAUSE_MS,
-               ERASURE_PAUSE_FACTOR * minus(saving->durable_ms, saving->begun_ms));
+    const uint64_t bytes = kv_bytes(replica->kv) + kv_history(replica->kv)->used_bytes;
+    const uint64_t pause_ms = ERASURE_PAUSE_MS + bytes / ERASURE_BYTES_PER_MS;
     return replica_owes_erasure(replica) &&
            (saving->base_ms == 0 || replica->now_ms >= saving->base_ms + pause_ms);
 }

@@ -2,8 +2,8 @@
 
     erase_search.py CONSENS SEED ROUNDS
 
-A round makes random writes, which store secrets and read them into stored responses. It then erases keys, or compacts and
-defragments, while a node may be down or frozen, and may kill nodes afterwards. No response and no backup may then have an erased
+A round makes random writes, which store secrets and read them into stored responses. It then erases keys, or in odd rounds
+compacts and defragments, while a node may be down or frozen, and may kill nodes afterwards. No response and no backup may then have an erased
 secret. After some rounds, and after the last, the files must lose them too.
 """
 import base64
@@ -138,9 +138,9 @@ class Search:
 
     # ---- erasures ----
 
-    def erase(self):
+    def erase(self, number):
         node = self.any_node()
-        if self.random.random() < 0.4:
+        if number % 2 == 1:
             self.mark = self.random.randint(max(self.mark + 1, self.revision - WRITES // 2), self.revision)
             status, _, reply = self.etcd(node, "kv/compaction", revision=self.mark)
             assert status == 200 or b"compacted" in reply, reply  # an earlier attempt was applied
@@ -217,7 +217,7 @@ class Search:
 
     # ---- a round ----
 
-    def run_round(self, is_last):
+    def run_round(self, number, is_last):
         for _ in range(WRITES):
             self.random.choice((self.store_secret, self.read_secret))(self.random.choice(KEYS))
         for key, secret, written, _ in self.old[-2:]:  # the search can see a secret
@@ -231,7 +231,7 @@ class Search:
         elif fault == "frozen":
             self.frozen = victim
             self.nodes.processes[victim].send_signal(signal.SIGSTOP)
-        gone = self.erase()
+        gone = self.erase(number)
         if fault == "frozen":
             self.frozen = None
             self.nodes.processes[victim].send_signal(signal.SIGCONT)
@@ -255,7 +255,7 @@ def main():
         search = Search(nodes, program, seed)
         search.start_all()
         for number in range(rounds):
-            search.run_round(number == rounds - 1)
+            search.run_round(number, number == rounds - 1)
     print(f"seed {seed}: {len(search.erased)} erased values;", ", ".join(f"{count} {name}" for name, count in search.counts.items()))
     if not (search.erased and search.counts["readable before"] and search.counts["lost replays"]):
         sys.exit("FAIL: the search has shown nothing; it needs more rounds")
