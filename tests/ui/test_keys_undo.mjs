@@ -49,7 +49,7 @@ test('undo: a deletion by curl returns with TTLs and owners, but spares locks an
     await preview('4 keys will be restored').getByText('undo-far owned by undo/owner').waitFor();
     assert.deepEqual(await preview('3 keys will not be restored').allTextContents(), [
         'undo/early it has changed since', 'undo/lock it was a lock, and would block others',
-        'undo/lock/.consens-lock its owner is gone, or is not yours']);
+        'undo/lock/.consens-lock it was a lock, and would block others']);
     await screenshot(page, 'undo-preview');
     assert.equal(await stored(node, 'undo/a'), null);
 

@@ -164,6 +164,7 @@ only_the_created_revision_of_the_lock_is_its_token([[maybe_unused]] void **state
                      CS_LOCKED); // the same revision
     assert_int_equal(run_fenced(OP(DELETE, SEAT), LOCK), CS_LOCKED);
     assert_int_equal(apply((struct command){.op = OP(DELETE, LOCK),
+                                            .once = view_of_text("a txn"),
                                             .condition = COMMAND_IF_REVISION,
                                             .condition_revision = token_of(LOCK)}),
                      CS_LOCKED);

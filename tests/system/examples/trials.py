@@ -68,7 +68,7 @@ def check_fences(example):
     for change in example.cluster.changes(example.prefix, since, last):
         if change["key"].endswith("/lock"):
             token = None if "reason" in change else change["created"]
-        else:
+        elif not change["key"].endswith("/.consens-lock"):
             assert int(change["value"]) == token, "only the holder writes"
 
 
@@ -128,7 +128,7 @@ def stops_after_a_pause(example):
 def is_fenced_and_releases(example):
     holder = start_holder(example, "only", LONG_TTL_S)
     _, token = await_holder(example, ["only"])
-    example.cluster.call("json/delete", key=example.prefix + "lock")
+    example.cluster.call("json/delete", key=example.prefix + "lock", break_lock=True)
     grows("the holder goes on", holder.lines)
     check_fences(example)
     await_holder(example, ["only"], above=token)
@@ -152,7 +152,7 @@ def ignores_a_late_grant(example):
     if example.language == "go":
         example.revoke_lease_of(key)
     else:
-        example.cluster.call("json/delete", key=key)
+        example.cluster.call("json/delete", key=key, break_lock=True)
     relay.deliver()
     await_holder(example, ["candidate"], above=token)
     assert token not in tokens(candidate), "no work under an ended lock"
