@@ -9,6 +9,7 @@
 #include "base/extremes.h"
 #include "base/limits/memory.h"
 #include "engine/kv/erasure.h"
+#include "engine/kv/history/history.h"
 #include "engine/kv/records/save.h"
 #include "engine/paxos/member_health.h"
 #include "engine/replica/inspect.h"
