@@ -585,6 +585,8 @@ static enum cs_status run(struct model *model,
     case OP_ERASE:
         model->erased[model_find_key(op->key)] = model->revision;
         return CS_OK;
+    case OP_MEMBER_ENTRY: // names an order, and changes nothing
+        return CS_MALFORMED;
     case OP_ANNOUNCE: // of "n" and a seat
         model->announced |= 1u << (op->key.data[1] - '0');
         model->revision += model->revision == 0;
