@@ -47,3 +47,32 @@ for leader in 1 0; do
     is '... and has dropped the old request' 404 "$(code "$(url 0)/long-$leader")"
 done
 like 'it says why it restarts' 'event=slept seconds=40[0-9] ' "$(<"$work/node-0.log")"
+
+# An order of `consens bootstrap` is void after a much shorter sleep.
+for i in 0 1 2; do kill_nine "$i"; done 2>/dev/null
+free_ports 1
+start 0 "${preload[@]}" CONSENS_INSECURE=true CONSENS_DATA="$work/empty"
+until_true 30 grep -q 'consens bootstrap' "$work/node-0.log"
+endpoint=tcp://127.0.0.1:$((ports[0] + 20000))
+report=$(
+    /usr/bin/python3 - "$endpoint" "${pids[0]}" "$work/control" $((slept_s + 10)) <<'PYTHON'
+import msgpack, os, signal, struct, sys, zmq
+endpoint, pid, control, slept_s = sys.argv[1], int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
+socket = zmq.Context().socket(zmq.REQ)
+socket.linger, socket.rcvtimeo = 0, 20000
+socket.connect(endpoint)
+socket.send(msgpack.packb([1, "bootstrap", '{"kind":1,"is_question":true}', ""]))
+socket.recv()
+os.kill(pid, signal.SIGSTOP)
+with open(control, "r+b") as file:
+    file.seek(40)
+    file.write(struct.pack("q", slept_s * 10**9))
+socket.send(msgpack.packb([2, "bootstrap", '{"kind":1}', ""]))
+os.kill(pid, signal.SIGCONT)
+print(socket.recv())
+PYTHON
+)
+like 'a node without a cluster responds to an order that has waited' '"founders"' "$report"
+is '... but does not take it' 0 "$(count_of 0 bootstrap_ordered)"
+bootstrap_cluster --endpoints "$endpoint"
+is 'a command that still runs founds the cluster' 1 "$(count_of 0 bootstrap_ordered)"
