@@ -45,7 +45,8 @@ struct sleeps {
     struct random random;
     struct machines machines;
     struct sleeper sleepers[NODES_MAX];
-    struct write writes[WRITES_MAX];
+    struct write
+        writes[WRITES_MAX + NODES_MAX]; // the last ones test each node in the end
 };
 
 static struct cs_view name_of(uint32_t write, char out[NAME_BYTES])
@@ -203,9 +204,10 @@ static void plan_writes(struct sleeps *self, uint64_t asleep_us)
 
 static void judge_node(struct sleeps *self, const struct machine *machine)
 {
-    if (machine->replica == nullptr || !health_is_ready(machine->replica)) {
+    if (machine->replica == nullptr ||
+        !self->writes[WRITES_MAX + machine->seat].is_acknowledged) {
         report_fail(self->world, "L1", nullptr, 0, NO_BALLOT,
-                    "n%u is not ready after the sleeps", machine->seat);
+                    "n%u serves no write after the sleeps", machine->seat);
         return;
     }
     for (uint32_t i = 0; i < WRITES_MAX; i++) {
@@ -238,6 +240,12 @@ static void play(struct sleeps *self)
     pass_until(self, woken_us + SETTLE_MS * MS);
     for (uint32_t i = 0; i < WRITES_MAX; i++) {
         self->writes[i].next_us = NEVER;
+    }
+    for (uint32_t node = 0; node < count; node++) {
+        struct sleeper *sleeper = &self->sleepers[node];
+        self->writes[WRITES_MAX + node].timeout_ms = SETTLE_MS;
+        sleeper->socket[0] = WRITES_MAX + node;
+        sleeper->socket_count = 1;
     }
     pass_until(self, self->world->now_us + SETTLE_MS * MS);
     for (uint32_t node = 0; node < count; node++) {
