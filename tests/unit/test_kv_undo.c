@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "base/work.h"
-#include "engine/kv/history/history.h"
+#include "engine/kv/history/history_pack.h"
 #include "protocol/wire/branches.h"
 #include "protocol/wire/txn.h"
 #include "unit/support/draw.h"
@@ -345,6 +345,27 @@ static void a_key_does_not_return_to_a_successor_of_its_owner(void **state)
     assert_string_equal(undo(end), "no_owner url");
 }
 
+static void an_owner_that_has_returned_is_known_after_a_restart(void **state)
+{
+    (void)state;
+    commit("['put', 'z', '', {'ttl_ms': 1000}], ['put', 'a', '', {'owner': 'z'}]");
+    const uint64_t end = commit("['delete', 'z']");
+    assert_string_equal(run((struct undo_query){.range.key = view_of_text("z"),
+                                                .since = end - 1,
+                                                .is_confirmed = true}),
+                        "create z");
+    const struct history *history = kv_history(kv);
+    const struct history_span span =
+        history_span_between(history, history->first, history->end, MIB);
+    struct cs_buffer records = {};
+    history_pack(history, &span, buffer_extend(&records, span.bytes));
+    history_unpack_begin(kv, span.floor);
+    assert_true(
+        history_unpack(kv, view_of_buffer(&records), span.floor, kv_revision(kv)));
+    buffer_fini(&records);
+    assert_string_equal(undo(end), "create a");
+}
+
 static void an_owner_is_deleted_only_with_keys_that_go_anyway(void **state)
 {
     (void)state;
@@ -546,6 +567,7 @@ int main(void)
         TEST(an_erased_value_is_skipped),
         TEST(an_owner_returns_before_its_keys_across_pages),
         TEST(a_key_does_not_return_to_a_successor_of_its_owner),
+        TEST(an_owner_that_has_returned_is_known_after_a_restart),
         TEST(an_owner_is_deleted_only_with_keys_that_go_anyway),
         TEST(a_key_that_becomes_an_owner_outdates_the_page),
         TEST(keys_that_change_after_the_preview_are_skipped),

@@ -19,7 +19,7 @@
 
 #include <cmocka.h>
 
-enum { SEEDS = 400, STEPS = 120, REVISIONS_MAX = 8 * STEPS, TTL_MS = 1000, LEASE = 7 };
+enum { SEEDS = 1000, STEPS = 120, REVISIONS_MAX = 8 * STEPS, TTL_MS = 1000, LEASE = 7 };
 enum { MINE = 3, LOCK = 5, MARKER, KEYS, NO_KEY = KEYS };
 
 // The token may read the keys from MINE on.
@@ -193,6 +193,24 @@ static void use_lock(void)
                            .operations = steps});
 }
 
+/* A process ends, and another one creates an equal key. */
+static void replace_key(void)
+{
+    const uint32_t key = below(LOCK);
+    const struct copy old = copy_state().keys[key];
+    const struct cs_view name = view_of_text(NAMES[key]);
+    const struct operation steps[] = {{.number = OP_DELETE, .key = name},
+                                      {.number = OP_PUT,
+                                       .key = name,
+                                       .value = view_of("v", old.value),
+                                       .ttl_ms = old.ttl_ms}};
+    for (size_t i = 0; i < 2 && old.created != 0; i++) {
+        (void)apply_branches(&(struct branches){.count = 1,
+                                                .sizes = &(struct branch_size){0, 1},
+                                                .operations = &steps[i]});
+    }
+}
+
 static void act(void)
 {
     const uint32_t kind = below(20);
@@ -206,6 +224,8 @@ static void act(void)
                                               .lease = LEASE,
                                               .amount = 3 * TTL_MS}}) == CS_CREATED);
         world.grant_count++;
+    } else if (kind < 6) {
+        replace_key();
     } else {
         write_key(MARKER);
     }
@@ -327,6 +347,8 @@ static void undo(struct undo_query query, uint32_t race_count)
             continue;
         }
         judge_holder(&before, now, key);
+        REQUIRE(before.keys[key].ttl_ms == 0 ||
+                now->created == world.past[query.since].keys[key].created);
         if (now->created != 0) {
             judge_return(&world.past[query.since], &planned, &after, key);
         }

@@ -85,6 +85,9 @@ is 'an owner that the token may not write holds up no other key' 't/tied no_owne
 is 'what a process holds now stays, and gets no key of its predecessor' \
     't/address no_owner t/kept no_owner t/leader temporary t/registered temporary' \
     "$(c rollback t/ --from held --yes --json 2>err | jq -r '.key, .reason | values' | xargs)"
+c lock t/job --ttl 1h -- "$consens" snapshot save locked >out 2>&1
+is "a backup's lock does not return, even without its marker in the range" 't/job lock' \
+    "$(c rollback t/job --end t/job/ --from locked --yes --json 2>err | jq -r '.key, .reason | values' | xargs)"
 c put t/a 1 >out
 like 'a reader sees the difference' 'delete t/a.*exit 0' "$(said rollback t/ --revision "$past" --token-file reader)"
 like '... and cannot write it' 'nothing was written.exit 6' "$(said rollback t/ --revision "$past" --token-file reader --yes)"
