@@ -44,7 +44,7 @@ answers '... and repeated' 0 -3 incr visits --once w
 "$consens" put swap "$(printf %2000s x)" --quiet
 answers 'del prints a large previous value' 0 "$(printf %2000s x)" del swap --prev --once swap
 run del swap --prev --once swap
-like '... and fails if a repeat lacks it' '^74 .*was applied.*incomplete.*--revision [0-9]+$' "$code $err"
+like '... and fails if a repeat lacks it' '^74 .*result_lost.*was applied.*--revision [0-9]+$' "$code $err"
 answers '... whose advice gives it' 0 "$(printf %2000s x)" get swap --revision "${err##* }"
 answers 'incr of a text is 3' 3 '' incr late
 

@@ -102,6 +102,10 @@ static void print_error(const struct remote *remote, const struct consens_answer
     if (answer->code == CONSENS_NOT_UNDOABLE) {
         (void)snprintf(hint, sizeof hint, "; to delete them for good, add --force");
     }
+    if (answer->code == CONSENS_RESULT_LOST) {
+        (void)snprintf(hint, sizeof hint, "; read them with --revision %llu",
+                       (unsigned long long)minus(answer->revision, 1));
+    }
     struct sources given = {0};
     sources_read(&remote->target, &given);
     if (remote_exit_code(answer) == CLI_DENIED && given.token != NULL &&

@@ -49,7 +49,7 @@ runs import
 runs rollback 'Nothing is written'
 runs undo 'Nothing is written'
 runs get green
-runs erase 'log files still hold'
+runs erase 'backups still hold'
 runs incr 1
 runs add jobs/0
 runs clear 1
