@@ -26,7 +26,7 @@ enum {
     NAME_BYTES = 32,
     TTL_MAX_MS = 3000,
     QUOTA_BYTES = 1 << 30,
-    JUMP_PERMILLE = 300,    // of the calls to a node whose wall clock jumps
+    JUMP_PERMILLE = 200,    // of the calls to a node whose wall clock jumps
     REPORT_DELAY_MS = 2000, // of the report of a clock, at most
 };
 
@@ -242,6 +242,21 @@ static bool push_call(struct world *world, struct node *node)
     return world->tokens.call_count < TOKEN_CALLS_MAX && node_push(world, node, &item);
 }
 
+/* The newest tokens have hardly expired, so a node with a wrong clock also gets the older ones. */
+static void tempt_wrong_clocks(struct world *world)
+{
+    struct sim_tokens *tokens = &world->tokens;
+    for (uint32_t seat = 0; seat < world->swarm.node_count; seat++) {
+        if (tokens->clocks[seat].error_us != 0 && tokens->token_count > 0 &&
+            push_call(world, &world->nodes[seat])) {
+            tokens->calls[tokens->call_count++] =
+                (struct token_call){.operation = OP_GET,
+                                    .caller = (uint32_t)random_below(
+                                        &world->token_random, tokens->token_count)};
+        }
+    }
+}
+
 void tokens_act(struct world *world)
 {
     struct sim_tokens *tokens = &world->tokens;
@@ -251,6 +266,7 @@ void tokens_act(struct world *world)
     if (push_call(world, node)) {
         tokens->calls[tokens->call_count++] = draw_call(world);
     }
+    tempt_wrong_clocks(world);
     plan(world);
 }
 

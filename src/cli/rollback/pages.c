@@ -240,6 +240,11 @@ int undo_pages_send(struct undo_pages *pages, consens_request_t *txn, bool may_r
                      : may_repeat && is_outdated(answer, count)
                          ? UNDO_PAGES_OUTDATED
                          : check_answer(pages, answer);
+    if (is_full && code != FULL && pages->whole.removed_bytes > 0) {
+        log_message("consens %s: the space that a change frees counts only afterwards. "
+                    "If that would suffice, first delete the keys that it deletes",
+                    pages->remote->command);
+    }
     if (code == CLI_OK) {
         pages->first_written =
             pages->txn_count++ == 0 ? answer->revision : pages->first_written;

@@ -47,6 +47,20 @@ like '... and so is the parent, with exit code 4' '^4 .*quota_exceeded' "$? $(<e
 as logs token add logs/next --write logs/ >next.token
 is '... which can still add a child' 0 $?
 
+"$consens" token add site --write site/ --config consens.cfg >site.token
+mkdir site
+for name in kept old; do head -c 5000 /dev/zero | tr '\0' x >"site/$name"; done
+as site apply site/ site --yes >out 2>&1
+mv site/old site/new
+"$consens" token set site --quota 12K --config consens.cfg >out
+as site apply site/ site --yes >out 2>error
+like 'apply at a full quota says what to do' '^4 .*first delete the keys' "$? $(tr '\n' ' ' <error)"
+deleted=$(as site del site/old --json | jq .revision)
+as site apply site/ site --yes >out 2>&1
+is '... and that works' 0 $?
+as site rollback site/ --revision $((deleted - 1)) --yes >out 2>&1
+is 'a rollback frees its space first' '0 site/kept site/old' "$? $(as site ls site/ | xargs)"
+
 "$consens" token set logs --quota 1G --config consens.cfg >out
 is 'a team fills the store' 507 "$(fill ci logs/b)"
 held=$(share_of logs)
