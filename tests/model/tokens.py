@@ -151,7 +151,7 @@ def throttle(model, chance, send):
 
 def step(model, chance, secrets, send):
     """Sends one request. Returns its kind, its status and the model's status."""
-    caller = chance.choice([name for name in model.tokens for _ in range(3)] + list(secrets))
+    caller = chance.choice([name for name in model.tokens for _ in range(3)] + ["root"] * 6 + list(secrets))
     secret = model.tokens[caller]["secret"] if caller in model.tokens else secrets[caller]
     denied = 401 if caller not in model.tokens or model.has_expired(caller) else 0
     kind = chance.choice(["add", "declare", "declare", "declare", "set", "set", "remove", "read", "write", "write", "list"])
@@ -176,6 +176,10 @@ def step(model, chance, secrets, send):
     name, terms = chance.choice(NAMES), draw_terms(chance)
     if chance.random() < (0.05 if parent_of(name) else 0.8):
         terms["delegate"] = chance.random() < 0.9
+    if not parent_of(name) and chance.random() < 0.3:
+        terms["quota_bytes"] = 1 << 30
+    if parent_of(name) and chance.random() < 0.4:
+        terms = {"read": []}  # any parent has that
     if kind == "declare":
         terms = declare(model, chance, name, terms)
     method = {"declare": "PUT", "add": "PUT", "set": "PATCH", "remove": "DELETE"}[kind]
@@ -186,6 +190,8 @@ def step(model, chance, secrets, send):
         secrets[name] = model.tokens[name]["secret"] = terms.get("token") or body.strip()
     if terms.get("ttl_ms") == SHORT_MS:
         time.sleep(2 * SHORT_MS / 1000)
+    if kind == "declare" and status == wanted:
+        check_list(model, "root", send(model.tokens["root"]["secret"], "GET", "/-/tokens", None)[1])
     return kind, status, wanted
 
 
