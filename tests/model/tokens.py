@@ -143,10 +143,15 @@ def check_list(model, caller, body):
 
 
 def throttle(model, chance, send):
-    name = chance.choice(sorted(model.throttled) or NAMES)
+    name = chance.choice(sorted(model.throttled) or NAMES + ["a", "b"])
     model.throttled ^= {name}
     order = {"caller": name, "rate": 0, "seconds": 600 if name in model.throttled else 0}
-    return "throttle", send(model.tokens["root"]["secret"], "POST", "/-/brake", json.dumps(order))[0], 200
+    status = send(model.tokens["root"]["secret"], "POST", "/-/brake", json.dumps(order))[0]
+    for caller, token in model.tokens.items():
+        for key in (key for key in KEYS if model.may(caller, "read", key) and not model.has_expired(caller)):
+            wanted = 429 if model.throttled & {caller, parent_of(caller)} else 200
+            assert send(token["secret"], "GET", "/" + key, None)[0] == wanted, (caller, model.throttled)
+    return "throttle", status, 200
 
 
 def step(model, chance, secrets, send):
@@ -179,7 +184,8 @@ def step(model, chance, secrets, send):
     if not parent_of(name) and chance.random() < 0.3:
         terms["quota_bytes"] = 1 << 30
     if parent_of(name) and chance.random() < 0.4:
-        terms = {"read": []}  # any parent has that
+        parent = model.tokens.get(parent_of(name), NO_RIGHTS)
+        terms = {"read": (parent["read"] + parent["write"])[:1]}
     if kind == "declare":
         terms = declare(model, chance, name, terms)
     method = {"declare": "PUT", "add": "PUT", "set": "PATCH", "remove": "DELETE"}[kind]
