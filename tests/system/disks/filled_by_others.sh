@@ -25,9 +25,9 @@ print(answer.status, text)
 PY
 }
 like "a disk of 250 MB takes 400 MB of overwrites" '^20' "$(write_on 400)"
-# The directory has no reserve for snapshots, like one of release 0.9.0, when somebody else fills the disk.
+# The directory has no reserve for snapshots and no history, like one of release 0.9.0, when somebody else fills the disk.
 kill_nine 0
-rm "$work/small/data"/prepare-snapshot-*
+rm -f "$work/small/data"/{prepare-snapshot,history}-*
 head -c 250M /dev/zero >"$work/small/other" 2>"$work/head.log"
 start 0 CONSENS_CONFIG="$work/small.cfg" CONSENS_DATA="$work/small/data"
 until_true 20 is_ready 0
