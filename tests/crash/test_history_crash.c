@@ -180,7 +180,7 @@ static void begin_with_three_files(uint64_t seed)
     begin(seed, 900, (uint64_t)256 * 1024);
     snapshot_at(1050);
     snapshot_at(1100);
-    snapshot_at(1140);
+    snapshot_at(1103);
     assert_int_equal(world.chain.count, 3);
 }
 
@@ -401,6 +401,7 @@ static void a_crash_at_any_call_loses_nothing_and_revives_no_erased_value(void *
             snapshot_at(1200);
         }
         assert_false(is_secret_on_disk());
+        assert_int_equal(world.chain.count, 3);
     }
 }
 
