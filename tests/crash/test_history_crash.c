@@ -466,7 +466,7 @@ static void a_history_that_moves_on_is_loaded_from_its_last_floor(void **)
 
 static void many_snapshots_leave_few_files(void **)
 {
-    begin(1, 0, HISTORY_BYTES);
+    begin(1, 0, (uint64_t)16 * HISTORY_BYTES);
     for (uint64_t i = 1; i <= 500; i++) {
         snapshot_at(i);
         assert_true(world.chain.count <= 12);
@@ -474,6 +474,22 @@ static void many_snapshots_leave_few_files(void **)
     assert_true(sim_disk_counters_of(world.disk).bytes_written <
                 (uint64_t)500 * 32 * 1024);
     assert_int_equal(restart(), 0);
+}
+
+/* No file is small, so only the size of the table makes one absorb another. */
+static void the_number_of_files_is_bounded(void **)
+{
+    begin(1, 0, HISTORY_BYTES);
+    write_until(1);
+    for (uint64_t i = 0; i < HISTORY_CHAIN_FILES_MAX - 1; i++) {
+        const struct chain_file file = {.anchor = {.slot = 1, .revision = 1},
+                                        .bytes = HISTORY_BYTES};
+        history_chain_prepend(&world.chain, &file);
+    }
+    for (uint64_t i = 0; i < 3; i++) {
+        snapshot_at(world.end + 50);
+        assert_int_equal(world.chain.count, HISTORY_CHAIN_FILES_MAX - 1);
+    }
 }
 
 static void a_small_disk_keeps_the_newest_changes(void **)
@@ -526,6 +542,7 @@ int main(void)
         TEST(an_erasure_reaches_a_value_that_only_a_file_still_has),
         TEST(a_history_that_moves_on_is_loaded_from_its_last_floor),
         TEST(many_snapshots_leave_few_files),
+        TEST(the_number_of_files_is_bounded),
         TEST(a_small_disk_keeps_the_newest_changes),
         TEST(the_oldest_file_goes_first_and_returns_with_its_space),
     };

@@ -5,7 +5,7 @@
 #include "engine/kv/history/history_pack.h"
 
 enum {
-    SMALL_SHARE = 16, // a file is small up to this part of the history's cap ...
+    SMALL_SHARE = 128, // a file is small up to this part of the history's cap ...
     SMALL_BYTES_MIN = 16 * 1024, // ... or this size
 };
 

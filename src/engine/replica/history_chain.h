@@ -15,7 +15,7 @@
 
 struct history;
 
-enum { HISTORY_CHAIN_FILES_MAX = 64 };
+enum { HISTORY_CHAIN_FILES_MAX = 256 };
 
 struct chain_file {
     struct history_anchor anchor;

@@ -24,7 +24,7 @@ other=$(revision_of put app/other one)
 is 'a write returns the previous value' secret-1 "$(on 0 put app/key secret-2 --prev --once retry)"
 on 0 put app/other two --quiet && on 0 del app/key --quiet
 is 'the history has the value' secret-1 "$(on 2 get app/key --revision "$first")"
-code "$(url 2)/-/snapshot" >out
+back_up 2
 stop 2
 
 like 'erase names the remaining copies' '^0: .*earlier backups still hold them' "$(outcome on 0 erase app/key)"
@@ -47,11 +47,11 @@ is 'a stored response loses the value' '' "$(on 1 put app/key secret-2 --prev --
 start 2 && until_true 30 all_ready
 like 'a node that was down has loaded its history' event=history_loaded "$(cat node-2.log)"
 check 2 'that node'
-code "$(url 1)/-/snapshot" >out
+back_up 1
 stop 1 && start 1 && until_true 30 all_ready
 like 'a node has saved its history after the erasure' event=history_loaded "$(cat node-1.log)"
 check 1 'that node'
-is '... its file lacks the values' '1 0' "$(find . -path "*-${ports[1]}/history-*" | wc -l) $(find . -path "*-${ports[1]}/history-*" -exec cat {} + | grep -c secret-)"
+like '... its files lack the values' '^[1-9][0-9]* 0$' "$(find . -path "*-${ports[1]}/history-*" | wc -l) $(find . -path "*-${ports[1]}/history-*" -exec cat {} + | grep -c secret-)"
 
 later=$(revision_of put app/key new) && on 0 put app/key newer --quiet
 is 'later values are retained' new "$(on 0 get app/key --revision "$later")"
@@ -68,7 +68,7 @@ for i in 0 1 2; do kill_nine $i; done
 free_ports 3 && etcd_ports=() && start_all && until_true 30 all_ready
 first=$(revision_of put app/key secret) && on 0 del app/key --quiet
 is 'another cluster has the value' secret "$(on 2 get app/key --revision "$first")"
-code "$(url 2)/-/snapshot" >out
+back_up 2
 stop 2 && : >node-2.log
 on 0 erase app/key &>out
 head -c 1000000 /dev/zero >value
