@@ -39,9 +39,11 @@ enum {
     LEVEL_FAIR_RESPONSES = 7,
     // Only its fencing token, its TTL or an administrator's explicit order ends a lock.
     LEVEL_GUARDED_LOCKS = 8,
-    // A touch that gives a key its first TTL is a write, with a revision and an author.
+    // A touch that gives a key its first TTL, or a shorter one, is a write (J8).
     LEVEL_FIRST_TTLS = 8,
-    // A deletion counts and reports the owned keys that it takes with it.
+    // A lease knows its first revision, and the writes of an undo have planned_at (V14).
+    LEVEL_SAME_OWNERS = 8,
+    // A clear counts the owned keys that it takes with it.
     LEVEL_OWNED_DELETIONS = 8,
     // An erase also removes the values from stored responses, and etcd's Defragment is one.
     LEVEL_WHOLE_ERASE = 8,

@@ -55,12 +55,14 @@ static struct {
     uint32_t outdated, prolonged, owned, leased, compared, revived;
 } seen;
 
-#define REQUIRE(condition)                                                               \
-    do {                                                                                 \
-        if (!(condition)) {                                                              \
-            fail_msg("seed %llu: %s", (unsigned long long)world.number, #condition);     \
-        }                                                                                \
-    } while (false)
+#define REQUIRE(condition) require(condition, #condition)
+
+static void require(bool holds, const char *condition)
+{
+    if (!holds) {
+        fail_msg("seed %llu: %s", (unsigned long long)world.number, condition);
+    }
+}
 
 static uint32_t below(uint32_t bound)
 {
@@ -134,7 +136,8 @@ static void begin(uint64_t number)
     world.number = world.seed = number;
     world.now_ms = world.grant_count = world.revision = 0;
     memset(world.restored, 0, sizeof world.restored);
-    kv_keep_history(world.kv, (struct history_limits){.bytes_max = 1024 * 1024});
+    kv_keep_history(world.kv,
+                    (struct history_limits){.bytes_max = (uint64_t)1024 * 1024});
     world.past[0] = copy_state();
     user_pack(&value, &user);
     REQUIRE(apply((struct command){.op = {.number = OP_TOKEN_ADD,
@@ -161,7 +164,7 @@ static void write_key(uint32_t end)
         step.owner = view_of_text(NAMES[kind >= 9 ? below(end) : NO_KEY]);
     }
     if (step.number != OP_DELETE && step.lease == 0 && (kind < 8 || below(6) == 0)) {
-        step.ttl_ms = below(3) == 0 ? TTL_MS * (1 + below(3)) : 2 * TTL_MS;
+        step.ttl_ms = (uint64_t)TTL_MS * (below(3) == 0 ? 1 + below(3) : 2);
     }
     (void)apply_branches(&(struct branches){.count = 1,
                                             .sizes = &(struct branch_size){0, 1},
@@ -184,7 +187,7 @@ static void use_lock(void)
     } else if (below(4) == 0) {
         steps[0].owner = view_of_text(NAMES[MINE]);
     } else {
-        steps[0].ttl_ms = 2 * TTL_MS;
+        steps[0].ttl_ms = (uint64_t)2 * TTL_MS;
     }
     (void)apply_branches(
         &(struct branches){.count = 1,
@@ -222,7 +225,8 @@ static void act(void)
         (void)apply((struct command){.op = {.number = OP_LEASE_REVOKE, .lease = LEASE}});
         REQUIRE(apply((struct command){.op = {.number = OP_LEASE_GRANT,
                                               .lease = LEASE,
-                                              .amount = 3 * TTL_MS}}) == CS_CREATED);
+                                              .amount = (int64_t)3 * TTL_MS}}) ==
+                CS_CREATED);
         world.grant_count++;
     } else if (kind < 6) {
         replace_key();

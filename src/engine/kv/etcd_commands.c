@@ -69,7 +69,7 @@ static void grant_lease(struct kv *kv,
         .user = is_account ? KV_LEASE_SHARED : command->user,
         .ttl_ms = (uint64_t)command->op.amount,
         .deadline_ms = time_ms + (uint64_t)command->op.amount,
-        .first_revision = kv->level >= LEVEL_FIRST_TTLS ? kv->revision + 1 : 0,
+        .first_revision = kv->level >= LEVEL_SAME_OWNERS ? kv->revision + 1 : 0,
         .author = kv->author};
     if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {
         refuse(REASON_LEASE_TERMS, out_response);

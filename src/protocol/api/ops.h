@@ -138,7 +138,7 @@ enum op_target { // of an HTTP request
       HTTP("POST", ON_KEY, "touch"), LIBRARY(KEY),                                       \
       CLI("touch", "KEY", "renew the TTL of a key", "app/color --ttl 30s",               \
           "--ttl replaces the key's TTL. The key keeps its revision, and watchers\n"     \
-          "are not notified.\n"))                                                        \
+          "are not notified, unless that is its first TTL or a shorter one.\n"))         \
     X(ADD, add, 5, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                                 \
       TAKES_KEY | TAKES_GUARD | TAKES_VALUE | TAKES_TTL | TAKES_OWNER,                   \
       RETURNS_KEY, STATE(EFFECT_CREATES, OWNER_REPLACED, check_nothing, size_given),     \

@@ -34,7 +34,7 @@ uint32_t txn_operation_level(const struct operation *operation)
         return LEVEL_GUARDED_LOCKS;
     }
     if (operation->planned_at != 0) {
-        return LEVEL_FIRST_TTLS;
+        return LEVEL_SAME_OWNERS;
     }
     bool restores =
         operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0;

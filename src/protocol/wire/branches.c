@@ -16,7 +16,7 @@
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
  *
  * ttl_left_ms and the flag no_cascade need LEVEL_UNDO; the flag break_lock and the condition
- * CLAIM need LEVEL_GUARDED_LOCKS; planned_at needs LEVEL_FIRST_TTLS.
+ * CLAIM need LEVEL_GUARDED_LOCKS; planned_at needs LEVEL_SAME_OWNERS.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.

@@ -534,7 +534,7 @@ bool undo_plan(const struct kv *kv,
         .unchanged_until = smaller(query->until, query->as_of),
         .page = {.as_of = query->as_of,
                  .level = kv->level,
-                 .planned_at = kv->level >= LEVEL_FIRST_TTLS ? kv->revision : 0,
+                 .planned_at = kv->level >= LEVEL_SAME_OWNERS ? kv->revision : 0,
                  .room_bytes = history_room(&kv->history)}};
     const bool is_ready = prepare(&plan);
     if (is_ready) {
