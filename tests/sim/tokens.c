@@ -91,7 +91,7 @@ tokens_wall_clock *tokens_clock_of(struct world *world, const struct node *node)
 
 static void maybe_set_clock(struct world *world, const struct node *node)
 {
-    static const int64_t ERRORS_S[] = {0, 30, -30, -3600, 365 * 86400, -365 * 86400};
+    static const int64_t ERRORS_S[] = {0, 30, -30, -3600, 31536000, -31536000};
     if ((world->tokens.wrong_mask >> node->index & 1) != 0 &&
         random_permille(&world->token_random, JUMP_PERMILLE)) {
         const int64_t error_s = ERRORS_S[random_below(
