@@ -49,8 +49,6 @@ enum {
     LEVEL_WHOLE_ERASE = 8,
     // A declaration revives no expired token, and keeps the terms that it does not name.
     LEVEL_LASTING_TERMS = 8,
-    // A change of members, a leadership transfer and a backup are each an entry of the log first.
-    LEVEL_LOGGED_ORDERS = 8,
 };
 
 // These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.

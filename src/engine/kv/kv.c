@@ -167,6 +167,20 @@ static void apply_plain(struct kv *kv,
     (void)state_remove_owned(kv);
 }
 
+/* True if its response may have values of keys, besides the sum of an incr. */
+static bool
+has_read(const struct kv *kv, const struct command *command, enum cs_status status)
+{
+    struct branches branches;
+    bool reads = status == CS_PRECONDITION || !state_decode(kv, command, &branches);
+    for (uint32_t i = 0; !reads && i < branches.total.operation_count; i++) {
+        const struct operation *step = &branches.operations[i];
+        reads = !op_is_write(step->number) ||
+                (step->flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) != 0;
+    }
+    return reads;
+}
+
 static void apply_idempotent(struct kv *kv,
                              const struct command *command,
                              uint64_t time_ms,
@@ -186,8 +200,10 @@ static void apply_idempotent(struct kv *kv,
         return;
     case IDEMPOTENCY_REPLAY:
         out_response->is_replay = true;
-        idempotency_hide_erased(&kv->idempotency, command, out_response,
-                                &kv->scratch->results);
+        if (has_read(kv, command, out_response->result.status)) {
+            idempotency_hide_erased(&kv->idempotency, command, out_response,
+                                    &kv->scratch->results);
+        }
         return;
     case IDEMPOTENCY_DIFFERS:
         out_response->result.status = CS_ONCE_DIFFERS;
