@@ -20,7 +20,8 @@ struct chaos_control {
     uint32_t is_lying; // syncs are said to be done and are not: a power loss takes all
     uint32_t unused;
     int64_t steady_clock_ns; // added to CLOCK_MONOTONIC and CLOCK_BOOTTIME; it only rises
-    uint64_t unused_more[2];
+    int64_t awake_clock_ns;  // added to CLOCK_MONOTONIC alone, so it looks like no sleep
+    uint64_t unused_more;
 };
 
 _Static_assert(sizeof(struct chaos_control) == 64, "as chaos/control.py packs it");

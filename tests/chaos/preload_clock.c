@@ -15,7 +15,7 @@
 
 #define SECOND_NS INT64_C(1000000000)
 
-static void jump(struct timespec *time, bool is_wall)
+static void jump(struct timespec *time, clockid_t clock, bool is_wall)
 {
     struct chaos_control *control = chaos_control();
     if (control == NULL) {
@@ -25,6 +25,9 @@ static void jump(struct timespec *time, bool is_wall)
         (int64_t)time->tv_sec * SECOND_NS + time->tv_nsec +
         __atomic_load_n(is_wall ? &control->wall_clock_ns : &control->steady_clock_ns,
                         __ATOMIC_RELAXED);
+    if (clock == CLOCK_MONOTONIC) {
+        ns += __atomic_load_n(&control->awake_clock_ns, __ATOMIC_RELAXED);
+    }
     time->tv_sec = ns / SECOND_NS;
     time->tv_nsec = ns % SECOND_NS;
 }
@@ -34,7 +37,7 @@ int clock_gettime(clockid_t clock, struct timespec *time)
     int result = (int)syscall(SYS_clock_gettime, clock, time);
     bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
     if (result == 0 && (is_wall || clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)) {
-        jump(time, is_wall);
+        jump(time, clock, is_wall);
     }
     return result;
 }

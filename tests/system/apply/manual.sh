@@ -34,9 +34,8 @@ like 'an empty source is a mistake, not drift' '^2 ' "$(run pay/ empty --exit-co
 rm conf/pay.token && head -c 60000 /dev/zero >conf/m
 CONSENS_TOKEN=$(env -u CONSENS_TOKEN consens token add small --write small/ --quota 100K --config consens.cfg)
 run small/ conf --yes >out
-for name in a z; do
-    mv conf/m conf/$name
-    like "a quota allows renaming m to $name" '^0 .*1 created, 0 updated, 1 deleted' "$(run small/ conf --yes | tee out)"
-    is '... and its undo' '1 created, 0 updated, 1 deleted, 0 skipped' "$(follow)"
-    mv conf/$name conf/m
-done
+mv conf/m conf/z
+like 'a quota refuses a renaming, and the command says what to do' '^4 .*quota_exceeded.*first delete' \
+    "$(run small/ conf --yes) $(paste -s err)"
+consens del small/m --quiet
+like '... which works' '^0 .*1 created, 0 updated, 0 deleted' "$(run small/ conf --yes)"

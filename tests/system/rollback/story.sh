@@ -32,7 +32,7 @@ set_clock() { # HOUR MINUTE: of the first day
     local ahead=$((midnight + $1 * 3600 + $2 * 60 - EPOCHSECONDS))
     /usr/bin/python3 -S -c 'import os, struct, sys
 ahead = int(sys.argv[1]) * 10**9
-os.pwrite(os.open("nodes.clock", os.O_WRONLY), struct.pack("q16xq", ahead, ahead), 16)
+os.pwrite(os.open("nodes.clock", os.O_WRONLY), struct.pack("q24xq", ahead, ahead), 16)
 os.pwrite(os.open("commands.clock", os.O_WRONLY), struct.pack("q", ahead), 16)' $ahead
 }
 timed() { LD_PRELOAD=$preload CHAOS_CONTROL=$work/commands.clock "$@"; }
