@@ -101,13 +101,18 @@ enter_zone(struct store_shares *shares, const struct kv *kv, enum store_zone hig
     shares->zone = higher;
 }
 
+/* Auth needs the account root, which alone is no reason for a reserve. */
+static bool has_reserve(const struct kv *kv)
+{
+    return kv_level(kv) >= LEVEL_AUTHORS && kv_has_teams(kv) &&
+           (kv_user_count(kv) > 0 || kv_account_count(kv) > 1);
+}
+
 void store_shares_update(struct store_shares *shares,
                          const struct kv *kv,
                          uint64_t bytes_max)
 {
-    // Auth needs the account root, which alone is no reason for a reserve.
-    shares->is_shared = kv_level(kv) >= LEVEL_AUTHORS && kv_has_teams(kv) &&
-                        (kv_user_count(kv) > 0 || kv_account_count(kv) > 1);
+    shares->is_shared = has_reserve(kv);
     shares->lowest_bytes =
         smaller(kv_bytes(kv), shares->has_watched ? shares->lowest_bytes : UINT64_MAX);
     shares->has_watched = true;
@@ -168,7 +173,8 @@ bool store_shares_allow(const struct store_shares *shares,
                         struct cs_view team,
                         uint64_t more)
 {
-    return !shares->is_shared || team.bytes == 0 ||
+    // A new leader admits writes before its first update, so this asks the state.
+    return !has_reserve(kv) || team.bytes == 0 ||
            kv_bytes(kv) + shares->pending_bytes + more <=
                store_shares_reserve_start(bytes_max) ||
            store_shares_bytes_of(shares, kv, team) + more <
