@@ -241,8 +241,9 @@ static void judge_latest(struct monitor *monitor)
            is_same(step->latest, &monitor->latest) && model->highest.round != 0,
            "follows a Config of generation %u that nobody sent",
            step->latest->generation);
+    // After a pause, other steps may precede the tick that forgets it (T7).
     EXPECT(monitor, RULE_Z5,
-           may_keep_latest(monitor) ||
+           step->event->type != PAXOS_EVENT_TICK || may_keep_latest(monitor) ||
                step->event->now_ms <=
                    model->heard_ms + HEARSAY_MS + monitor->settings.resend_ms,
            "follows a Config that was last heard %llu ms ago",
