@@ -123,6 +123,17 @@ static void a_filler_leaves_the_others_a_step_and_raises_no_alarm(void **)
     assert_false(replica_lacks_room(replica_at(secure.leader)));
 }
 
+static void a_leader_keeps_the_reserve_before_it_has_caught_up(void **)
+{
+    const struct store_shares fresh = {};
+    add_teams();
+    assert_int_equal(fill("logs"), CS_MEMORY_FULL);
+    assert_false(store_shares_allow(&fresh, store(), LIMIT_BYTES, view_of_text("logs"),
+                                    STEP_BYTES));
+    assert_true(
+        store_shares_allow(&fresh, store(), LIMIT_BYTES, view_of_text("web"), 200));
+}
+
 static void a_disk_has_a_reserve_too(void **)
 {
     secure_add("logs", "{'write':['logs/']}");
@@ -519,6 +530,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SECURE_TEST(a_filler_leaves_the_others_a_step_and_raises_no_alarm),
+        SECURE_TEST(a_leader_keeps_the_reserve_before_it_has_caught_up),
         SECURE_TEST(a_disk_has_a_reserve_too),
         SECURE_TEST(root_without_tokens_keeps_the_whole_store),
         SECURE_TEST(root_can_be_the_filler),
