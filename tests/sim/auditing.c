@@ -74,8 +74,10 @@ void auditing_note_loaded(const struct node *node)
 {
     struct audit_log *log = &logs[node->index];
     log->judged_slot = larger(log->written_slot, replica_applied(node->replica));
-    log->queued_revision = larger(larger(log->written_revision, 1),
-                                  kv_revision(replica_state(node->replica)));
+    // Like written_slot, it passes a snapshot, even if a later start has an older disk.
+    log->written_revision =
+        larger(log->written_revision, kv_revision(replica_state(node->replica)));
+    log->queued_revision = larger(log->written_revision, 1);
 }
 
 static const struct queued_line *find_oldest(const struct audit_log *log)
