@@ -384,6 +384,8 @@ static void finish_probe(struct world *world,
     liveness->probe_answered[node->seat] = true;
     bool is_full = liveness->burden == BURDEN_FULL_DISK &&
                    liveness->burdened == node->seat && operation->status == CS_DISK_FULL;
+    is_full =
+        is_full || operation->status == CS_MEMORY_FULL; // history.c asks for a limit
     if (operation->status == CS_CREATED || operation->status == CS_UPDATED || is_full) {
         liveness->probe_done[node->seat] = true;
     } else if (!liveness->probe_done[node->seat]) {

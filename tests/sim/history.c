@@ -447,7 +447,9 @@ void history_judge_answer(struct world *world,
 {
     uint32_t index = (uint32_t)(operation - world->history.operations);
     count_answer(world->stats, operation);
-    if (!is_plausible(operation, is_sure_delete(node, operation)) ||
+    const bool is_full =
+        operation->status == CS_MEMORY_FULL && promises_state_limit(world) != 0;
+    if (!(is_full || is_plausible(operation, is_sure_delete(node, operation))) ||
         !is_so(world, node, operation->status)) {
         report_fail(world, "answer", node, 0, NO_BALLOT, "#%u is answered %s", index,
                     status_word(operation->status));

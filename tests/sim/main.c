@@ -44,6 +44,7 @@ enum {
     SLEEPS_EVERY = 17,   // seeds: they run the world of long sleeps after their own
     OUTAGES_EVERY = 4,   // seeds: they run the world of outages after their own
     TOLERANCE_EVERY = 3, // seeds: they test the claims of the status after their own
+    PROMISES_EVERY = 6,  // seeds: they run the world of promises after their own
     HEARTBEATS_EVERY = 10, // seeds: they run one more world, with another heartbeat
 };
 
@@ -60,7 +61,7 @@ static const struct later_world {
     {"--outages", OUTAGES_EVERY, outages_run},
     {"--tolerance", TOLERANCE_EVERY, tolerance_run},
     {"--heartbeats", HEARTBEATS_EVERY, heartbeats_run},
-    {"--promises", 0, promises_run},
+    {"--promises", PROMISES_EVERY, promises_run},
     {"--starts", 0, starts_run},
 };
 

@@ -114,7 +114,7 @@ static void make_settings(struct world *world,
         .snapshot_part_bytes = swarm->snapshot_part_bytes,
         .history_bytes = swarm->history_bytes,
         .absence_ms = world->seed % 4 == 3 ? 2000 : 0,
-        .state_bytes_max = world->promises != nullptr ? promises_state_limit(world) : 0,
+        .state_bytes_max = promises_state_limit(world),
         .checkpoint_slots = 16,
     };
     struct paxos_settings *core = &settings->core;

@@ -22,6 +22,8 @@ enum {
     BURST_CALLS = 4,
 };
 
+#define HIDDEN_VALUE "guessed"
+
 /* ---- arguments ---- */
 
 static struct cs_view
@@ -227,7 +229,7 @@ static void draw_write(struct world *world)
         call->caller = ACTOR_ANONYMOUS;
         command->op = promise_one_in(world, 4)
                           ? (struct operation){.number = OP_DELETE}
-                          : put_of((struct cs_view){}, draw_value(world, call));
+                          : put_of((struct cs_view){}, view_of_text(HIDDEN_VALUE));
         command->op.key = promise_key(KEY_HIDDEN);
     } else if (kind < 5) {
         struct operation steps[2] = {{.number = OP_GET, .key = draw_key(world)}};
@@ -275,17 +277,21 @@ static void draw_read(struct world *world)
 
 /* ---- undo ---- */
 
+/* A backup of the caller's own making: two keys, and their owners as they might be. */
 static struct cs_view pack_twins(struct world *world)
 {
+    const struct cs_view keys[] = {view_of_text("s/twin1"), view_of_text("s/twin2")};
+    const struct cs_view owners[] = {promise_key(KEY_HIDDEN), view_of_text("h/missing")};
     struct cs_buffer changes = {};
     struct cs_buffer page = {};
-    struct undo_change change = {.write =
-                                     put_of(view_of_text("s/twin1"), view_of_text("1"))};
-    change.write.owner = promise_key(KEY_HIDDEN);
-    undo_change_pack(&changes, &change);
-    change.write.key = view_of_text("s/twin2");
-    change.write.owner = view_of_text("h/missing");
-    undo_change_pack(&changes, &change);
+    for (size_t i = 0; i < 2; i++) {
+        struct undo_change change = {.write =
+                                         put_of(owners[i], view_of_text(HIDDEN_VALUE))};
+        undo_change_pack(&changes, &change);
+        change.write.key = keys[i];
+        change.write.owner = owners[i];
+        undo_change_pack(&changes, &change);
+    }
     undo_page_pack(&page, &(struct undo_page){.changes = view_of_buffer(&changes)});
     buffer_fini(&changes);
     return promise_keep(world, &page);
@@ -435,8 +441,12 @@ static void draw_hog(struct world *world)
 /* Writes some of the keys that fill the store. False: it has them all. */
 static bool add_ballast(struct world *world)
 {
+    // Stored responses need more room to show their limit.
+    const uint32_t count = promises_state_limit(world) == 0        ? 0
+                           : world->promises->hog == HOG_RESPONSES ? BALLAST_KEYS - 3
+                                                                   : BALLAST_KEYS;
     uint32_t missing_count = 0;
-    for (uint32_t i = 0; promises_state_limit(world) != 0 && i < BALLAST_KEYS; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const char name[] = {'z', '/', (char)('a' + i), '\0'};
         struct kv_item item;
         if (kv_get(world->promises->witness, view_of_text(name), &item) != CS_OK &&
@@ -505,7 +515,8 @@ void promise_calls_follow(struct world *world,
 {
     struct undo_page page;
     if (call->request.command.once.bytes > 0 && promise_one_in(world, 3)) {
-        struct promise_call *retry = promise_new_call(world, call->caller, 3 * THINK_US);
+        struct promise_call *retry =
+            promise_new_call(world, call->caller, (uint64_t)3 * THINK_US);
         retry->request = call->request;
         retry->first = call->first;
     } else if (call->request.command.op.number == OP_UNDO && call->purpose != FOR_TWINS &&

@@ -13,6 +13,9 @@
 enum {
     RESERVE_BYTES = STORE_BYTES / 16,
     RESERVE_START_BYTES = STORE_BYTES - RESERVE_BYTES,
+    HOG_BYTES_MAX =
+        RESERVE_BYTES / 2 + 3 * STORE_BYTES / 256, // responses, and three steps
+    LAG_STEPS = 32,       // by which the capacity for responses may follow the data
     OVERHEAD_BYTES = 256, // more than the store counts beside a key and its value
 };
 
@@ -47,6 +50,28 @@ static uint64_t count_team_bytes(const struct kv *kv)
     return bytes;
 }
 
+/* Beyond a token's first few, responses get half of the room that the data has lately left. */
+static void judge_stored_response(struct world *world,
+                                  const struct promise_call *call,
+                                  uint64_t in_flight)
+{
+    size_t count = 0;
+    const struct usage_step *steps = steps_of(world->promises, &count);
+    uint64_t allowed = RESERVE_BYTES / 2;
+    for (size_t i = minus(call->acked_steps, LAG_STEPS); i < count; i++) {
+        const uint64_t data_bytes = steps[i].bytes - steps[i].response_bytes;
+        allowed = larger(allowed, minus(RESERVE_START_BYTES, data_bytes) / 2);
+    }
+    if (++world->promises->hog_responses > 4 &&
+        steps[count - 1].response_bytes > allowed + allowed / 16 + in_flight) {
+        PROMISE_FAIL(world, "I33-responses", nullptr,
+                     "call %u adds to %" PRIu64
+                     " bytes of responses, although half of the room is %" PRIu64,
+                     promise_number(world, call), steps[count - 1].response_bytes,
+                     allowed);
+    }
+}
+
 void promise_limits_judge_step(struct world *world, const struct promise_step *step)
 {
     struct promises *promises = world->promises;
@@ -57,8 +82,9 @@ void promise_limits_judge_step(struct world *world, const struct promise_step *s
         .slot = step->slot,
         .asked_bytes = steps[count - 1].asked_bytes +
                        (step->command != nullptr ? count_asked(step->command) : 0),
-        .bytes = kv_bytes(kv)};
-    const uint64_t data_bytes = now.bytes - kv_idempotency_bytes(kv);
+        .bytes = kv_bytes(kv),
+        .response_bytes = kv_idempotency_bytes(kv)};
+    const uint64_t data_bytes = now.bytes - now.response_bytes;
     const uint64_t team_bytes = count_team_bytes(kv);
     const uint64_t limit = promises_state_limit(world);
     if (step->call != nullptr) {
@@ -73,9 +99,15 @@ void promise_limits_judge_step(struct world *world, const struct promise_step *s
                          promise_number(world, step->call), team_bytes, TEAM_QUOTA_BYTES,
                          in_flight);
         }
-        if (steps[step->call->acked_steps].bytes <= RESERVE_START_BYTES) {
-            promises->overshoot_bytes +=
-                minus(now.bytes, larger(steps[count - 1].bytes, RESERVE_START_BYTES));
+        const uint32_t hog = promises->hog == HOG_LEASES ? ACTOR_READER : ACTOR_FREE;
+        if (step->call->caller == hog &&
+            steps[step->call->acked_steps].bytes > RESERVE_START_BYTES) {
+            promises->hog_bytes =
+                minus(promises->hog_bytes + now.bytes, steps[count - 1].bytes);
+        }
+        if (limit != 0 && step->call->caller == hog &&
+            now.response_bytes > steps[count - 1].response_bytes) {
+            judge_stored_response(world, step->call, in_flight);
         }
         if (limit != 0 &&
             data_bytes > larger(promises->data_bytes_most, limit + in_flight)) {
@@ -86,10 +118,14 @@ void promise_limits_judge_step(struct world *world, const struct promise_step *s
         }
     }
     promises->team_bytes_most = larger(promises->team_bytes_most, team_bytes);
+    promises->hog_bytes =
+        smaller(promises->hog_bytes, minus(now.bytes, RESERVE_START_BYTES));
+    promises->bytes_most = larger(promises->bytes_most, now.bytes);
     promises->data_bytes_most = larger(promises->data_bytes_most, data_bytes);
-    promises->data_bytes_least = kv_idempotency_bytes(kv) == 0
-                                     ? data_bytes
-                                     : smaller(promises->data_bytes_least, data_bytes);
+    if (limit != 0 && now.bytes != steps[count - 1].bytes) {
+        TRACE(world, nullptr, "the data takes %" PRIu64 " bytes, with responses %" PRIu64,
+              data_bytes, now.bytes);
+    }
     buffer_append(&promises->usage, &now, sizeof now);
 }
 
@@ -119,21 +155,16 @@ static void judge_refusal(struct world *world,
 {
     const struct promises *promises = world->promises;
     const uint32_t number = promise_number(world, call);
-    // Stored responses may take half of the room that the keys have left them.
-    const uint64_t responses_most = larger(
-        minus(RESERVE_START_BYTES, promises->data_bytes_least) / 2, STORE_BYTES / 32);
-    const uint64_t needed = promises->data_bytes_most + count_open_bytes(world, call);
-    // A new leader does not count the writes that it inherits. In so small a store, they can
-    // fill the reserve (I32).
-    if (call->caller == ACTOR_MODEST && promises->overshoot_bytes < RESERVE_BYTES / 4) {
+    const uint64_t open_bytes = count_open_bytes(world, call);
+    // Several teams, anonymous callers or the writes in flight may fill the reserve together.
+    if (call->caller == ACTOR_MODEST &&
+        (promises->hog_bytes > HOG_BYTES_MAX ||
+         promises->bytes_most + open_bytes < STORE_BYTES)) {
         PROMISE_FAIL(world, "I33-reserve", node,
-                     "call %u is refused, although its team has at most one small key",
-                     number);
-    } else if (needed + responses_most + STORE_BYTES / 32 < RESERVE_START_BYTES) {
-        PROMISE_FAIL(world, "I33-responses", node,
-                     "call %u is refused, although the data needs only %" PRIu64
-                     " bytes: responses take %" PRIu64,
-                     number, needed, kv_idempotency_bytes(promises->witness));
+                     "call %u of a small team is refused: one token has taken %" PRIu64
+                     " bytes of the reserve, and all responses take %" PRIu64,
+                     number, promises->hog_bytes,
+                     kv_idempotency_bytes(promises->witness));
     }
     PROMISE_SAW(world, FULL);
 }

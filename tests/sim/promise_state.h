@@ -98,7 +98,9 @@ struct sent_value {
     cs_slot erased_slot;   // 0: it is not erased
     uint64_t acked_us;     // when a client was told so; 0: none was
     int32_t unlogged;      // commands that carry it, and are not in the chosen log
-    bool was_erased;       // even if an undo that had read it before has brought it back
+    // A touch or an undo makes another version with the same value. An erasure may take only one.
+    uint64_t first_old_revision; // at which its first version was replaced; 0: none was
+    bool was_erased;             // any version
     bool may_be_on_disk; // a client has sent it again, so it may follow its erasure there
 };
 
@@ -152,8 +154,16 @@ struct promise_step { // one command of the chosen log, or the expiries of a slo
 
 struct usage_step {
     cs_slot slot;
-    uint64_t asked_bytes; // the sum of all that the commands so far could add
-    uint64_t bytes;       // of the store
+    uint64_t asked_bytes;    // the sum of all that the commands so far could add
+    uint64_t bytes;          // of the store
+    uint64_t response_bytes; // of these
+};
+
+struct clock_drift { // the range of a monotonic clock's lead over the world's time
+    uint64_t life;
+    int64_t least_us;
+    int64_t most_us;
+    uint64_t widest_us; // in any life
 };
 
 struct promises {
@@ -162,6 +172,7 @@ struct promises {
     uint32_t weights[SCENES];
     uint32_t wrong_clocks; // mask of seats
     int64_t clock_errors_us[PROCESSES_MAX];
+    struct clock_drift drifts[PROCESSES_MAX];
 
     struct promise_call calls[PROMISE_CALLS_MAX]; // the first is unused
     uint32_t next_call;
@@ -190,10 +201,10 @@ struct promises {
     size_t acked_steps;
     uint64_t team_bytes_most;
     uint64_t data_bytes_most; // without stored responses
-    uint64_t
-        overshoot_bytes; // added to the reserve by writes that were sent before it began
-    uint64_t data_bytes_least; // since the first response was stored
-    uint64_t end_us;           // when the seed was first ready to end; 0: not yet
+    uint64_t bytes_most;
+    uint32_t hog_responses; // that it has had stored
+    uint64_t hog_bytes;     // that one token has added since it could know of the reserve
+    uint64_t end_us;        // when the seed was first ready to end; 0: not yet
 };
 
 #define PROMISE_FAIL(world, rule, node, ...)                                             \
@@ -277,6 +288,7 @@ bool promise_tokens_set_up(struct world *world);
 void promise_tokens_draw(struct world *world);
 /* Declares the next of the tokens that fill the table of users. */
 void promise_tokens_crowd(struct world *world);
+void promise_tokens_note_clock(struct world *world, const struct node *node);
 void promise_tokens_judge_step(struct world *world, const struct promise_step *step);
 void promise_tokens_judge_response(struct world *world,
                                    const struct node *node,

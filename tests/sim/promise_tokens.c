@@ -20,10 +20,12 @@ enum {
     CROWD_TEAMS = 17, // their children would overfill the table of users
     CROWD_FIRST = ACTORS,
     CROWD_END = CROWD_FIRST + 2 * CROWD_TEAMS,
+    LAPSED = CROWD_END, // it expires at once, and nobody extends or removes it
     LARGE_GRANTS = 31,
     LARGE_PREFIX_BYTES = 990,
     SLACK_MS = 1000, // clocks that differ by no more are both right
-    REPORTED_SLACK_MS = 10000,
+    REPORT_DELAY_MS = 2000,
+    REPLAY_DELAY_MS = 10000, // of any frame, where the network replays them
 };
 
 #define DAY_MS ((uint64_t)24 * 3600 * 1000)
@@ -53,6 +55,7 @@ void promise_tokens_reset(struct promises *promises)
         secret->is_large = i % 2 == 1;
         secret->ttl_ms = secret->is_large ? CROWD_TTL_MS : 0;
     }
+    add_secret(promises, "lapsed")->ttl_ms = 1;
     // In half of the seeds, the token that no longer fits is no child.
     if (random_permille(&promises->random, 500)) {
         *strchr(promises->secrets[CROWD_END - 1].name, '/') = '-';
@@ -168,6 +171,15 @@ static void set_ttl(struct world *world, struct promise_call *call)
     call->request.command.op.value = promise_keep(world, &value);
 }
 
+/* A read, or a write that needs no right. */
+static void use(struct world *world, uint32_t secret)
+{
+    struct operation *op = &promise_new_call(world, secret, 0)->request.command.op;
+    *op = promise_one_in(world, 2)
+              ? (struct operation){.number = OP_GET, .key = promise_key(KEY_A)}
+              : (struct operation){.number = OP_LEASE_REVOKE, .lease = PROMISE_CALLS_MAX};
+}
+
 void promise_tokens_draw(struct world *world)
 {
     static const char *const NAMES[] = {"team", "team/0", "team/1", "team/2"};
@@ -178,7 +190,13 @@ void promise_tokens_draw(struct world *world)
     const uint32_t caller =
         name != NAMES[0] && promise_one_in(world, 2) ? parent : ACTOR_ROOT;
     const uint64_t kind = promise_draw(world, 16);
-    if (present == 0 || kind == 0) {
+    if (kind >= 12) {
+        if (!promises->secrets[LAPSED].exists || kind == 12) {
+            (void)declare(world, ACTOR_ROOT, LAPSED);
+        } else {
+            use(world, LAPSED);
+        }
+    } else if (present == 0 || kind == 0) {
         if (promises->secret_count < SECRETS_MAX) {
             add_secret(promises, name)->ttl_ms = draw_ttl_ms(world);
             (void)declare(world, caller, promises->secret_count - 1);
@@ -194,23 +212,39 @@ void promise_tokens_draw(struct world *world)
         if (!promise_one_in(world, 4)) {
             set_ttl(world, call);
         }
-    } else { // a read, and a write that needs no right
-        promise_new_call(world, present, 0)->request.command.op =
-            kind % 2 == 0
-                ? (struct operation){.number = OP_GET, .key = promise_key(KEY_A)}
-                : (struct operation){.number = OP_LEASE_REVOKE,
-                                     .lease = PROMISE_CALLS_MAX};
+    } else {
+        use(world, present);
     }
 }
 
 /* ---- the log ---- */
 
-/* A node with a wrong clock knows the time only from reports, which faults delay by seconds. */
+void promise_tokens_note_clock(struct world *world, const struct node *node)
+{
+    struct clock_drift *drift = &world->promises->drifts[node->index];
+    const int64_t lead_us = (int64_t)clock_own_us(world, node) - (int64_t)world->now_us;
+    const bool is_new = drift->life != node->life;
+    drift->life = node->life;
+    drift->least_us = is_new || lead_us < drift->least_us ? lead_us : drift->least_us;
+    drift->most_us = is_new || lead_us > drift->most_us ? lead_us : drift->most_us;
+    drift->widest_us =
+        larger(drift->widest_us, (uint64_t)(drift->most_us - drift->least_us));
+}
+
+/*
+ * A node advances its peers' reports with its monotonic clock. That clock's errors count as soon as
+ * a wall clock is wrong too, and on that node so does the delay of the reports.
+ */
 static uint64_t slack_us(const struct world *world, const struct promise_call *call)
 {
-    const bool is_wrong =
-        call != nullptr && (world->promises->wrong_clocks >> call->node & 1) != 0;
-    return (is_wrong ? REPORTED_SLACK_MS : SLACK_MS) * MS;
+    const struct promises *promises = world->promises;
+    if (call == nullptr || promises->wrong_clocks == 0) {
+        return SLACK_MS * MS;
+    }
+    const uint64_t delay_ms =
+        world->swarm.replay_permille != 0 ? REPLAY_DELAY_MS : REPORT_DELAY_MS;
+    const bool is_wrong = (promises->wrong_clocks >> call->node & 1) != 0;
+    return (is_wrong ? delay_ms : SLACK_MS) * MS + promises->drifts[call->node].widest_us;
 }
 
 static uint64_t end_of(const struct user *user)
@@ -339,7 +373,7 @@ static void judge_secret(struct world *world,
     }
     if (user != nullptr && !secret->exists) {
         judge_new_secret(world, step->call, user, former, secret);
-    } else if (user != nullptr && step->call != nullptr &&
+    } else if (user != nullptr && step->command != nullptr && step->call != nullptr &&
                view_is_text(step->command->op.key, secret->name)) {
         if (step->response->result.status == CS_UPDATED &&
             (step->command->op.number == OP_TOKEN_SET ||

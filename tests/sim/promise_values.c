@@ -14,7 +14,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { DISK_PATIENCE_S = 30, FILE_NAME_BYTES = 256 };
+enum {
+    DISK_PATIENCE_S =
+        50, // a reader holds a snapshot for 30 s, and up to three follow (S17)
+    FILE_NAME_BYTES = 256,
+};
 
 uint32_t promise_values_take_mark(struct cs_view *rest)
 {
@@ -86,13 +90,14 @@ static void judge_snapshot(struct world *world)
 }
 
 /* `erase` takes the old values of a key; a defragmentation all that ended up to the mark. */
-static bool
-erases(const struct operation *op, uint64_t mark, const struct sent_value *value)
+static bool erases(const struct operation *op,
+                   uint64_t mark,
+                   enum shared_key key,
+                   uint64_t old_revision)
 {
-    return value->old_slot != 0 &&
-           (op->number == OP_ERASE
-                ? value->key == promise_find_key(op->key)
-                : op->number == OP_DEFRAGMENT && value->old_revision <= mark);
+    return old_revision != 0 &&
+           (op->number == OP_ERASE ? key == promise_find_key(op->key)
+                                   : op->number == OP_DEFRAGMENT && old_revision <= mark);
 }
 
 static void note_erasure(struct world *world, const struct promise_step *step)
@@ -100,9 +105,13 @@ static void note_erasure(struct world *world, const struct promise_step *step)
     const uint64_t mark = kv_compaction_mark(world->promises->witness);
     for (uint32_t i = 1; i < world->promises->next_call; i++) {
         struct sent_value *value = &world->promises->calls[i].value;
-        if (erases(&step->command->op, mark, value) && value->erased_slot == 0) {
+        value->was_erased =
+            value->was_erased ||
+            erases(&step->command->op, mark, value->key, value->first_old_revision);
+        if (erases(&step->command->op, mark, value->key, value->old_revision) &&
+            value->erased_slot == 0) {
             value->erased_slot = step->slot;
-            value->was_erased = true;
+
             value->may_be_on_disk = value->unlogged > 0;
             PROMISE_SAW(world, ERASED);
         }
@@ -149,6 +158,10 @@ void promise_values_judge_step(struct world *world, const struct promise_step *s
     for (enum shared_key key = KEY_A; key < SHARED_KEYS; key++) {
         const uint32_t old = step->before.keys[key].value;
         const uint32_t now = step->after.keys[key].value;
+        if (step->before.keys[key].modified != step->after.keys[key].modified &&
+            calls[old].value.first_old_revision == 0) {
+            calls[old].value.first_old_revision = step->after.revision;
+        }
         if (old != now && old != 0) {
             calls[old].value.old_slot = step->slot;
             calls[old].value.old_revision = step->after.revision;
@@ -156,7 +169,8 @@ void promise_values_judge_step(struct world *world, const struct promise_step *s
         if (old != now && now != 0) {
             struct sent_value *value = &calls[now].value;
             value->key = key;
-            value->old_slot = value->erased_slot = value->acked_us = 0;
+            value->old_slot = value->old_revision = value->erased_slot = value->acked_us =
+                0;
         }
     }
     if (step->command == nullptr) {
@@ -243,8 +257,9 @@ void promise_values_judge_response(struct world *world,
     for (uint32_t i = 1; i < world->promises->next_call; i++) {
         struct sent_value *value = &world->promises->calls[i].value;
         follows_erasure = follows_erasure || must_lack(node, call, value);
-        if (erases(op, call->mark, value) && value->erased_slot != 0 &&
-            value->old_slot <= call->chosen && value->acked_us == 0) {
+        if (erases(op, call->mark, value->key, value->old_revision) &&
+            value->erased_slot != 0 && value->old_slot <= call->chosen &&
+            value->acked_us == 0) {
             value->acked_us = world->now_us;
         }
     }
@@ -293,7 +308,15 @@ static bool has_erasure(const struct promises *promises)
     return i < promises->next_call;
 }
 
-/* A full disk has no room for the snapshot that replaces its log. */
+/* A snapshot needs space, and can replace only decided slots. */
+static bool can_erase(const struct world *world, const struct node *node)
+{
+    const bool has_quorum =
+        (world->liveness.core_mask >> node->seat & 1) != 0 && !world->atlas.went_beyond;
+    return node->is_up && !node->is_paused && !node->log.is_disk_full &&
+           (has_quorum || node->shadow.memory.length == replica_applied(node->replica));
+}
+
 bool promise_values_judge_disks(struct world *world)
 {
     struct promises *promises = world->promises;
@@ -302,7 +325,7 @@ bool promise_values_judge_disks(struct world *world)
          seat++) {
         const struct node *node = &world->nodes[seat];
         struct search search = {.world = world, .node = node};
-        if (!node->is_up || node->is_paused || node->log.is_disk_full) {
+        if (!can_erase(world, node)) {
             continue;
         }
         sim_disk_list(node->disk, &(struct files_listing){search_file, &search});

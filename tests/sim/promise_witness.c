@@ -161,6 +161,7 @@ void promise_witness_advance(struct world *world)
 /* The verdicts on the witness hold for the nodes only if they have its state. */
 void promises_judge_turn(struct world *world, const struct node *node)
 {
+    promise_tokens_note_clock(world, node);
     promise_witness_advance(world);
     const cs_slot slot = replica_applied(node->replica);
     if (slot == 0 || slot > world->promises->applied) { // judge.c reports the latter

@@ -52,13 +52,14 @@ static void step_clocks(struct world *world)
 {
     struct promises *promises = world->promises;
     for (uint32_t seat = 0; seat < NODES_MAX; seat++) {
-        if ((promises->wrong_clocks >> seat & 1) != 0) {
-            const int64_t sign = (int64_t)promise_draw(world, 3) - 1;
-            const int64_t hours = (int64_t)random_skewed(&promises->random, 1, 9000);
-            promises->clock_errors_us[seat] = sign * hours * 3600 * (int64_t)SECOND;
-            TRACE(world, &world->nodes[seat], "its wall clock is off by %" PRId64 " h",
-                  sign * hours);
+        if ((promises->wrong_clocks >> seat & 1) == 0) {
+            continue;
         }
+        const int64_t sign = (int64_t)promise_draw(world, 3) - 1;
+        const int64_t hours = (int64_t)random_skewed(&promises->random, 1, 9000);
+        promises->clock_errors_us[seat] = sign * hours * 3600 * (int64_t)SECOND;
+        TRACE(world, &world->nodes[seat], "its wall clock is off by %" PRId64 " h",
+              sign * hours);
     }
 }
 
@@ -178,7 +179,7 @@ bool promises_run(struct world *world, uint64_t seed, bool is_tracing)
 
 uint64_t promises_state_limit(const struct world *world)
 {
-    const enum hog hog = world->promises->hog;
+    const enum hog hog = world->promises != nullptr ? world->promises->hog : HOG_NONE;
     return hog != HOG_NONE && hog != HOG_CHILDREN ? STORE_BYTES : 0;
 }
 
@@ -295,6 +296,7 @@ void promises_deliver(struct world *world, struct node *node, uint64_t client)
         request.caller.address = view_of_text(address);
     }
     call->applied = replica_applied(node->replica);
+    promise_tokens_note_clock(world, node);
     TRACE(world, node, "call %u of %s: %s %.*s ttl=%" PRIu64 " first=%u since=%" PRIu64,
           number, world->promises->secrets[call->caller].name,
           op_row_of(op->number)->word, (int)op->key.bytes,

@@ -67,9 +67,9 @@ bool promises_run(struct world *world, uint64_t seed, bool is_tracing);
 void promises_reset(struct world *world, uint64_t seed);
 void promises_destroy(struct promises **promises);
 
-/* ---- The rest needs world->promises. ---- */
-
 uint64_t promises_state_limit(const struct world *world); // 0: none
+
+/* ---- The rest needs world->promises. ---- */
 wall_clock *promises_wall_clock(const struct node *node);
 /* A node hands a record to its log. */
 void promises_note_record(struct world *world, struct cs_view bytes);

@@ -90,6 +90,7 @@ tier_check_release() {
     prerequisite build "${locked[@]}" programs explorers released
     step sim counts "${make[@]}" SEEDS=3000 sim
     step sim-starts counts build/release/sim --starts --seeds 1000
+    step sim-promises counts build/release/sim --promises --seeds 1000
     step client-sim counts build/release/tests/unit/test_client_simulation 1 2000
     step system-slow counts "${make[@]}" 'EXCEPT=advice/*' system-slow
     step advice counts "${make[@]}" 'ONLY=advice/*' system-slow
@@ -224,6 +225,7 @@ tier_soak() {
     prerequisite build "${locked[@]}" programs
     search sim 160 make sim FIRST_SEED="$seed" SEEDS=800
     search sim-starts 120 build/release/sim --starts --first "$seed" --seeds 200
+    search sim-promises 80 build/release/sim --promises --first "$seed" --seeds 200
     search chaos 80 make chaos MINUTES=1 SEED="$seed"
     search robust 80 make robust ROBUST_SECONDS=60 SEED="$seed"
     search lock-orders 35 build/release/tests/unit/test_etcd_lock_orders "$seed" 200
