@@ -138,7 +138,6 @@ static void *run_engine(void *context)
 static bool start_engine(struct run *run, int *out_exit_code, struct error *out_error)
 {
     CHECK(sem_init(&run->http_started, 0, 0) == 0);
-    atomic_store(&run->progress.awake_ms, clock_boot_ms());
     int error = pthread_create(&run->engine_thread, NULL, run_engine, run);
     if (error != 0) {
         *out_exit_code = ENGINE_EXIT_OS_ERROR;

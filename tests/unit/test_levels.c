@@ -327,7 +327,7 @@ static void an_unknown_operation_is_never_skipped(void **state)
     (void)state;
     assert_true(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x01k\x00"));      // delete k
     assert_false(IS_APPLIED("\x91\x92\x90\x91\x93\x63\xc4\x01k\x00"));     // operation 99
-    assert_false(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x01k\x40"));     // a new flag
+    assert_false(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x01k\xcc\x80")); // a new flag
     assert_false(IS_APPLIED("\x91\x92\x90\x91\x94\x02\xc4\x01k\x00\x00")); // argument
     assert_false(IS_APPLIED("\x91\x92\x91\x94\x63\x01\xc4\x01k\x00\x90")); // condition
     assert_false(IS_APPLIED("\x91\x92\x91\x94\x01\x63\xc4\x01k\x00\x90")); // relation

@@ -95,6 +95,7 @@ bool engine_load(struct engine *engine,
                  int *out_exit_code,
                  struct error *out_error)
 {
+    atomic_store(&engine->progress->awake_ms, clock_boot_ms());
     enum engine_exit code = starting_prepare(engine, out_error);
     code = code == ENGINE_EXIT_OK ? boot_open_log(engine, out_error) : code;
     if (code == ENGINE_EXIT_OK) {

@@ -63,8 +63,8 @@ run add jobs/ resize --json
 is 'the key of add is the new key' resize "$("$consens" get "$(field_of "$out" key)")"
 run add $'db/password\nq/' 1
 like 'add refuses to print a key as two lines' '^2 .*use --json' "$code $err"
+is '... before it writes' '' "$("$consens" ls db/ --json)"
 run txn <<<'{"then": [["add", "db/password\nq/", "1"]]}'
-like '... and txn to print it as another key' '^2 .*use --json' "$code $err"
-is '... before they write' '' "$("$consens" ls db/ --json)"
+like 'txn escapes such a key' '^0 created db/password\\nq/[0-9]{20}$' "$code $out"
 run txn --json <<<'{"then": [["add", "db/password\nq/", "1"]]}'
 like '--json has that key' '"db/password\\u000aq/[0-9]{20}"' "$out"

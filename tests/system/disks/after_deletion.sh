@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# The disk space of deleted keys returns without further writes (W9).
+# The disk space of deleted keys returns without further writes (W9). Only the history keeps them, for an undo.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-owned_mib() { du -sm "$work/data" 2>/dev/null | cut -f1; }
+owned_mib() { du -sm --exclude='history-*' "$work/data" 2>/dev/null | cut -f1; }
 owns_reserve() { (($(owned_mib) >= 5 * 40 + 2 * 200)); }
 has_shrunk() { (($(owned_mib) <= 4 * 40 + 2 * 56)); } # as much as an empty node
 start_node() { start 0 CONSENS_LOG_SEGMENT=40M CONSENS_DATA="$work/data" && until_true 30 is_ready 0; }
