@@ -571,7 +571,7 @@ const struct cli_option cli_token_options[] = {
              "With a token of \"token new\", add can be repeated:\n"},
     {"from", "FILE", FIELD(rights.from), "read the token from FILE; - is stdin"},
     {"replace", NULL, FIELD(rights.replaces),
-     "replace NAME if its token or its rights differ"},
+     "replace NAME if it differs, and end its children"},
     {.help = "\n"},
     {"long", NULL, FIELD(shows_all), .letter = 'l',
      .help = "for ls: also the expiry, origin, last use and data"},

@@ -43,7 +43,9 @@ gives 0 keyed whoami keyed
 
 gives 3 'its rights differ.*--replace.*"read":\["[xy]"' add app --from a --read x
 gives 3 'the token itself differs' add app --from b --read x --read y
-gives 3 'both the token and its rights differ' add app --from b
+gives 3 'the token itself and its rights differ' add app --from b
+gives 3 'and its TTL differs: .*token set.*--replace.*ends its children' add app --from a --read x --read y --ttl 1h
+gives 3 'and its quota differs: .*token set' add app --from a --read x --read y --quota 1M
 gives 2 'belongs to the user app.*token new' add second --from a
 gives 2 'belongs to the user app' add keyed --from a --replace
 gives 0 keyed whoami keyed

@@ -134,6 +134,39 @@ fits_instead(const struct kv *kv, const struct user *user, const struct user *na
     return bytes <= LIMIT_USERS_TEXT_BYTES;
 }
 
+static void name_differences(struct error *message,
+                             const struct user *namesake,
+                             const struct user *user)
+{
+    struct user with_old_terms = *user;
+    with_old_terms.ttl_ms = namesake->ttl_ms;
+    with_old_terms.quota_bytes = namesake->quota_bytes;
+    const bool has_other_rights = !user_has_same_rights(namesake, &with_old_terms);
+    const char *parts[4] = {};
+    size_t count = 0;
+    if (!user_has_same_token(namesake, user)) {
+        parts[count++] = "the token itself";
+    }
+    if (has_other_rights) {
+        parts[count++] = "its rights";
+    }
+    if (user->ttl_ms != namesake->ttl_ms) {
+        parts[count++] = "its TTL";
+    }
+    if (user->quota_bytes != namesake->quota_bytes) {
+        parts[count++] = "its quota";
+    }
+    (void)error_set(message, "a token with this name exists");
+    for (size_t i = 0; i < count; i++) {
+        error_add(message, "%s%s",
+                  i == 0          ? ", and "
+                  : i + 1 < count ? ", "
+                                  : " and ",
+                  parts[i]);
+    }
+    error_add(message, " differ%s: ", count > 1 || has_other_rights ? "" : "s");
+}
+
 void new_users_explain(const struct kv *kv,
                        const struct operation *operation,
                        struct response *response,
@@ -178,16 +211,15 @@ void new_users_explain(const struct kv *kv,
         message->text[0] = '\0';
         return;
     }
-    (void)error_set(message, "a token with this name exists, and %s: ",
-                    is_same_token     ? "its rights differ"
-                    : has_same_rights ? "the token itself differs"
-                                      : "both the token and its rights differ");
+    name_differences(message, namesake, &user);
     if (!fits_instead(kv, &user, namesake)) {
         error_add(message, "the new rights exceed the limit for all tokens together, so "
                            "shorten them or remove other tokens");
         return;
     }
-    error_add(message, "choose another name, remove it first, or " USER_REPLACEABLE);
+    error_add(message, "%s, or " USER_REPLACEABLE ", which ends its children",
+              is_same_token ? "change it with consens token set"
+                            : "choose another name, remove it first");
     if (!has_same_rights) {
         add_rights(message, namesake);
     }
