@@ -12,6 +12,8 @@ import urllib.parse
 import msgpack
 import zmq
 
+from model import DROPPED
+
 STATUS = {"ok": 200, "created": 201, "updated": 200, "deleted": 200, "not_modified": 304, "not_found": 404,
           "precondition_failed": 412, "no_owner": 409, "locked": 409, "no_number": 409, "written_twice": 400,
           "result_lost": 410, "other_request": 422, "timed_out": 503, "no_key": 409, "future_revision": 400}
@@ -256,7 +258,8 @@ class Http:
             return None
         problem = {"code": answer.code, "applied": APPLIED.get(answer.code, "no"), "retryable": STATUS[answer.code] == 503}
         if "judged" in more:
-            problem["failed"] = [{"condition": as_json(condition), "found": as_json(found)}
+            problem["failed"] = [{"condition": as_json(condition),
+                                  **({"found": None, "dropped": True} if found is DROPPED else {"found": as_json(found)})}
                                  for condition, holds, found in more["judged"] if not holds]
         return problem
 

@@ -22,6 +22,7 @@ MARKER = b"/.consens-lock"
 NUMBER_MAX = 2**63 - 1
 LIST_KEYS = 10000
 FOUND_BYTES = 1024  # longer values are not told by a failed condition
+DROPPED = ...  # which has found this instead
 KEPT_BYTES = 1024  # ... nor by a repeated answer
 ONCE_S = 300
 EARLY_MS = 5  # the cluster counts whole milliseconds
@@ -296,8 +297,9 @@ def judge_key(state, what, key, relation, operand):
             compared = number_of(found)
         except Refused:
             compared = None
-    is_told = key in state.items and (what not in ("value", "number", "owner") or len(found or b"") <= FOUND_BYTES)
-    return compared is not None and RELATIONS[relation](compared, operand), found if is_told else None
+    if what in ("value", "number", "owner") and len(found or b"") > FOUND_BYTES:
+        found = DROPPED
+    return compared is not None and RELATIONS[relation](compared, operand), found if key in state.items else None
 
 
 def judge(state, condition):

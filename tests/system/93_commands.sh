@@ -46,6 +46,13 @@ answers 'del prints a large previous value' 0 "$(printf %2000s x)" del swap --pr
 run del swap --prev --once swap
 like '... and fails if a repeat lacks it' '^74 .*result_lost.*was applied.*--revision [0-9]+$' "$code $err"
 answers '... whose advice gives it' 0 "$(printf %2000s x)" get swap --revision "${err##* }"
+post_once() { curl -sS "$(url 0)/-/txn" -H "Idempotency-Key: $1" -d "$2"; }
+"$consens" put swap secret --quiet
+read_only='{"then": [["get", "swap"]]}' refused='{"if": [["value", "swap", "=", ""], ["value", "none", "=", "x"]], "then": [["get", "swap"]]}'
+{ "$consens" txn --once read <<<"$read_only" && post_once refused "$refused" && "$consens" del swap && "$consens" erase swap; } >"$work/out" 2>&1
+run txn --once read <<<"$read_only"
+like 'a lost repeat that only reads names no revision' '^74 .*result_lost.*written no value.*new request$' "$code $err"
+is 'an erased operand differs from a missing key' '[[null,true],[null,null]]' "$(post_once refused "$refused" | jq -c '.failed | map([.found, .dropped])')"
 answers 'incr of a text is 3' 3 '' incr late
 
 answers 'touch starts a life time again' 0 ok touch go --ttl 1h

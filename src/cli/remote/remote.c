@@ -92,6 +92,18 @@ static void explain_slash(const char *key, char *out, size_t bytes)
     }
 }
 
+/* False for a transaction whose operations have only read, renewed, or found nothing to delete. */
+static bool has_written(const struct consens_answer *answer)
+{
+    for (uint32_t i = 0; i < answer->result_count; i++) {
+        if (answer->results[i]->code != CONSENS_OK &&
+            answer->results[i]->code != CONSENS_NOT_FOUND) {
+            return true;
+        }
+    }
+    return answer->result_count == 0;
+}
+
 static void print_error(const struct remote *remote, const struct consens_answer *answer)
 {
     char shown[SHOWN_BYTES];
@@ -102,7 +114,7 @@ static void print_error(const struct remote *remote, const struct consens_answer
     if (answer->code == CONSENS_NOT_UNDOABLE) {
         (void)snprintf(hint, sizeof hint, "; to delete them for good, add --force");
     }
-    if (answer->code == CONSENS_RESULT_LOST) {
+    if (answer->code == CONSENS_RESULT_LOST && has_written(answer)) {
         (void)snprintf(hint, sizeof hint, "; read them with --revision %llu",
                        (unsigned long long)minus(answer->revision, 1));
     }
@@ -331,7 +343,12 @@ static int check_whole(const struct remote *remote, const struct consens_answer 
     for (uint32_t i = 0; i < answer->result_count; i++) {
         is_dropped = is_dropped || answer->results[i]->is_dropped;
     }
-    if (is_dropped) {
+    if (is_dropped && !has_written(answer)) {
+        log_message(
+            "consens %s: the output is incomplete, because the node has dropped what "
+            "it read. No value was written, so run the command again",
+            remote->command);
+    } else if (is_dropped) {
         log_message(
             "consens %s: the write was applied as revision %llu, but the output is "
             "incomplete: a repeated request gets no result above 1 KiB, and none after "

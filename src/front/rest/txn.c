@@ -92,17 +92,20 @@ static void put_condition(struct json *json, const struct condition *condition)
     json_close_array(json);
 }
 
-// The actual operand; for "absent" the revision. null: the key is missing, or its value is long.
+// The actual operand; for "absent" the revision. null: the key is missing, unless "dropped".
 static void put_found(struct json *json,
                       const struct condition *condition,
                       const struct key_result *found)
 {
     bool is_text = condition_is_textual(condition) || condition->what == CONDITION_NUMBER;
-    if (condition->what ==
-        CONDITION_COUNT) { // an erasure drops it from a stored response
-        json_put_raw(json, "found",
-                     found->has_value ? found->value : view_of_text("null"));
-    } else if (found->version == 0 || (is_text && !found->has_value)) {
+    const bool is_count = condition->what == CONDITION_COUNT;
+    if (!found->has_value && (is_count || (is_text && found->version > 0))) {
+        // It is long, or an erasure has dropped it from the stored response.
+        json_put_null(json, "found");
+        json_put_bool(json, "dropped", true);
+    } else if (is_count) {
+        json_put_raw(json, "found", found->value);
+    } else if (found->version == 0) {
         json_put_null(json, "found");
     } else if (is_text) {
         json_put_bytes(json, "found", found->value);

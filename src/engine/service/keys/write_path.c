@@ -378,6 +378,39 @@ static bool has_lost_reads(const struct response *response)
     return is_lost;
 }
 
+/* False for a transaction whose operations have only read, renewed, or found nothing to delete. */
+static bool has_written(const struct response *response)
+{
+    struct cs_view rest = response->results;
+    struct key_result result;
+    while (key_result_take(&rest, &result)) {
+        if (result.status != CS_OK && result.status != CS_NOT_FOUND) {
+            return true;
+        }
+    }
+    return response->results.bytes == 0;
+}
+
+static void explain_lost(const struct response *response, struct error *out)
+{
+    static const char LOST[] =
+        "its response has lost what it read: a repeated request gets no value above "
+        "1 KiB, and none that may have been erased";
+    if (has_written(response)) {
+        (void)error_set(
+            out,
+            "the write was applied as revision %llu, but %s. Do not repeat the "
+            "write. The history may have the previous values",
+            (unsigned long long)response->revision, LOST);
+    } else {
+        (void)error_set(
+            out,
+            "the transaction has run and written no value, but %s. To read the "
+            "current values, send it as a new request",
+            LOST);
+    }
+}
+
 void write_path_explain_txn(struct write_path *writes,
                             struct cs_view branches,
                             struct response *response)
@@ -443,13 +476,7 @@ void write_path_finish(struct write_path *writes,
         explain_failure(writes, waiter, response);
     } else if (is_lost) {
         response->result.status = CS_RESULT_LOST;
-        (void)error_set(
-            &writes->failure.message,
-            "the write was applied as revision %llu, but its response has "
-            "lost what it read: a repeated request gets no value above 1 KiB, "
-            "and none that may have been erased. Do not repeat the write. The "
-            "history may have the previous values",
-            (unsigned long long)response->revision);
+        explain_lost(response, &writes->failure.message);
         response->detail = view_of_text(writes->failure.message.text);
     }
     responder_finish(writes->responder, waiter, response);
