@@ -75,11 +75,20 @@ def is_marker(items, key):
 
 
 def is_lock(items, key):
-    return is_marker(items, key + MARKER)
+    return is_marker(items, key + MARKER) and key in items and bool(items[key].ttl or items[key].owner)
+
+
+def marks_lock(items, key):
+    return is_marker(items, key) and is_lock(items, items[key].owner)
 
 
 def locks_of(items, owner):
     return [key for key, item in items.items() if item.owner == owner and is_lock(items, key)]
+
+
+def is_spared(items, key):
+    """A clear skips it, and a put keeps its TTL and owner."""
+    return marks_lock(items, key) or is_lock(items, key) or locks_of(items, key)
 
 
 class State:
@@ -127,7 +136,7 @@ class Change:
 
     def run(self, operations):
         """Each is [word, key, value or amount if it has one, options]."""
-        self.operations = operations = self.name_adds(operations)
+        self.operations = operations = [self.keep_terms(*one) for one in self.name_adds(operations)]
         self.check_names(operations)
         results, refusals = [], self.refusals
         for at, (op, *arguments, options) in enumerate(operations):
@@ -157,6 +166,14 @@ class Change:
             named.append([op, name, *rest])
         return named
 
+    def keep_terms(self, op, key, *rest):
+        *arguments, options = rest
+        old = self.before.items.get(key)
+        if op == "put" and old and (old.ttl or old.owner) and is_spared(self.before.items, key) and \
+                options.get("ttl_ms", 0) in (0, old.ttl) and options.get("owner", b"") in (b"", old.owner):
+            options = {**options, "keep": True}
+        return [op, key, *arguments, options]
+
     def check_names(self, operations):
         """No two writes may name a key, whether it is there or not, unless both delete it."""
         writes = [(op, key, options) for op, key, *_, options in operations if op not in ("get", "list")]
@@ -167,7 +184,7 @@ class Change:
 
     def is_locked(self, op, key, options):
         items = self.before.items
-        if is_marker(items, key):
+        if marks_lock(items, key):
             return items[key].owner not in self.tokens
         if key not in items or key in self.tokens:
             return False
@@ -232,8 +249,7 @@ class Change:
 
     def clear(self, key, end=None, prev_item=False):
         items = self.state.items
-        keys = sorted(name for name in items if in_range(name, key, end) and
-                      not (is_marker(items, name) or is_lock(items, name) or locks_of(items, name)))
+        keys = sorted(name for name in items if in_range(name, key, end) and not is_spared(items, name))
         for name in keys:
             self.delete(name)
         count = len(keys) + sum(item.owner in keys and not self.is_released(name)

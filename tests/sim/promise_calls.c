@@ -148,6 +148,8 @@ static void draw_lock(struct world *world)
     } else if (kind == 2) {
         command->op = put_of(promise_key(KEY_A), draw_value(world, call));
         command->op.owner = name;
+    } else if (kind == 5) {
+        command->op = put_of(name, new_value(world, call, MARK_BYTES + 1));
     } else {
         command->op = (struct operation){.number = OP_TOUCH,
                                          .key = name,

@@ -78,7 +78,12 @@ static void judge_held_lock(struct world *world, const struct promise_step *step
                      " ms before its time, without that token",
                      promises->lock_token, deadline_ms - step->time_ms);
     } else if (step->after.keys[KEY_LOCK].created == promises->lock_token) {
-        return; // its owner has less time now
+        if (step->after.keys[KEY_LOCK].ttl_ms == 0) {
+            PROMISE_FAIL(world, "I27", nullptr,
+                         "the lock of token %" PRIu64 " has lost its TTL",
+                         promises->lock_token);
+        }
+        return; // its holder has written it, or its owner has less time now
     } else if ((step->branches.operations[0].flags & OPERATION_BREAKS_LOCK) != 0) {
         PROMISE_SAW(world, BROKEN);
     } else {

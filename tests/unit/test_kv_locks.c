@@ -48,6 +48,13 @@ static uint64_t token_of(const char *key)
     return item.created_revision;
 }
 
+static uint64_t ttl_of(const char *key)
+{
+    struct kv_item item = {};
+    assert_int_equal(kv_get(kv, view_of_text(key), &item), CS_OK);
+    return item.ttl_ms;
+}
+
 /* Applies the command in the form that the log gives it. */
 static enum cs_status apply(struct command command)
 {
@@ -266,11 +273,71 @@ static void a_lock_is_guarded_from_the_rise_of_the_level_on([[maybe_unused]] voi
     kv_destroy(&kv);
     kv = kv_new();
     kv_raise_level(kv, LEVEL_GUARDED_LOCKS - 1);
-    hold_lock_and_seat();
-    assert_int_equal(run(OP(DELETE, SEAT)), CS_DELETED);
-    assert_int_equal(acquire(OP(PUT, "b", .owner = view_of_text(LOCK))), CS_CREATED);
+    assert_int_equal(acquire(OP(PUT, LOCK, .ttl_ms = TTL_MS)), CS_CREATED); // a plain put
+    assert_int_equal(run(OP(PUT, MARKER, .owner = view_of_text(LOCK))), CS_CREATED);
+    assert_int_equal(run(OP(PUT, LOCK)), CS_UPDATED);
+    assert_int_equal(ttl_of(LOCK), 0);
+    assert_int_equal(run(OP(TOUCH, LOCK, .ttl_ms = TTL_MS)), CS_OK);
     kv_raise_level(kv, LEVEL_GUARDED_LOCKS);
     assert_int_equal(run(OP(DELETE, LOCK)), CS_LOCKED);
+}
+
+static void a_put_keeps_what_ends_a_lock([[maybe_unused]] void **state)
+{
+    hold_lock_and_seat();
+    assert_int_equal(run_fenced(OP(PUT, LOCK), LOCK), CS_UPDATED);
+    assert_int_equal(run_fenced(OP(PUT, MARKER), LOCK), CS_UPDATED);
+    assert_int_equal(run_fenced(OP(PUT, SEAT), SEAT), CS_UPDATED);
+    assert_int_equal(ttl_of(LOCK), TTL_MS);
+    assert_int_equal(run_fenced(OP(PUT, LOCK, .ttl_ms = 1), LOCK), CS_UPDATED);
+    assert_int_equal(ttl_of(LOCK), 1);
+    kv_expire(kv, NOW_MS + TTL_MS);
+    assert_int_equal(kv_item_count(kv), 0);
+
+    hold_owned_lock();
+    assert_int_equal(run_fenced(OP(PUT, LOCK), LOCK), CS_UPDATED);
+    assert_int_equal(run_fenced(OP(PUT, LOCK, .owner = view_of_text("host")), LOCK),
+                     CS_UPDATED);
+    assert_int_equal(run(OP(PUT, "host")), CS_UPDATED);
+    assert_int_equal(run(OP(PUT, "plain", .ttl_ms = TTL_MS)), CS_CREATED);
+    assert_int_equal(run(OP(PUT, "plain")), CS_UPDATED);
+    kv_expire(kv, NOW_MS + TTL_MS);
+    assert_int_equal(kv_item_count(kv), 1);
+    assert_int_equal(ttl_of("plain"), 0);
+}
+
+static void a_key_that_never_ends_is_no_lock([[maybe_unused]] void **state)
+{
+    const struct operation ways[] = {OP(DELETE, MARKER), OP(DELETE, LOCK),
+                                     OP(CLEAR, LOCK "/"), OP(CLEAR, "")};
+    for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
+        (void)run(OP(PUT, LOCK));
+        assert_int_equal(run(OP(PUT, MARKER, .owner = view_of_text(LOCK))), CS_CREATED);
+        assert_int_equal(run(ways[i]), CS_DELETED);
+        assert_int_equal(token_of(MARKER), 0);
+    }
+}
+
+/* A node logs the put until it has seen the rise of the level, and the transaction from then on. */
+static void a_retry_may_have_the_other_form_of_a_lock([[maybe_unused]] void **state)
+{
+    static const char *const NAMES[] = {"put first", "txn first"};
+    for (size_t first = 0; first < 2; first++) {
+        struct cs_buffer storage = {};
+        struct command forms[2] = {{.op = OP(PUT, NAMES[first], .ttl_ms = TTL_MS),
+                                    .condition = COMMAND_IF_ABSENT,
+                                    .once = view_of_text(NAMES[first])}};
+        forms[1] = lock_txn_of(&forms[0], LEVEL_GUARDED_LOCKS, &storage);
+        assert_int_equal(status_applied(apply(forms[first])), CS_APPLIED_YES);
+        assert_int_equal(status_applied(apply(forms[1 - first])), CS_APPLIED_YES);
+        assert_true(response.is_replay);
+        assert_false(kv_has_ended_lock(kv, &forms[1 - first], &response));
+        storage.bytes = 0;
+        forms[0].op.ttl_ms++;
+        assert_int_equal(apply(lock_txn_of(&forms[0], LEVEL_GUARDED_LOCKS, &storage)),
+                         CS_ONCE_DIFFERS);
+        buffer_fini(&storage);
+    }
 }
 
 /* The store walks the keys or the leases, whichever are fewer. */
@@ -305,6 +372,9 @@ int main(void)
         TEST(a_break_ends_a_lock_but_no_marker),
         TEST(other_keys_with_a_ttl_stay_deletable),
         TEST(a_lock_is_guarded_from_the_rise_of_the_level_on),
+        TEST(a_put_keeps_what_ends_a_lock),
+        TEST(a_key_that_never_ends_is_no_lock),
+        TEST(a_retry_may_have_the_other_form_of_a_lock),
         TEST(only_the_claim_of_an_etcd_client_keeps_a_lock_away),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -213,9 +213,9 @@ static void only_an_administrator_breaks_a_lock(void **state)
     (void)state;
     struct request deletion = secure_request("web", OP_DELETE, "web/lock");
     deletion.command.op.flags = OPERATION_BREAKS_LOCK;
-    forbid(deletion, "lacks the right admin");
+    forbid(deletion, "lacks the right admin, which breaking a lock needs");
     forbid(secure_txn("web", "{'then':[['delete','web/lock',{'break_lock':true}]]}"),
-           "lacks the right admin");
+           "lacks the right admin, which breaking a lock needs");
 }
 
 static void a_session_belongs_to_its_user(void **state)

@@ -491,7 +491,7 @@ static void print_summary(const struct import *import)
                     plural_of(import->kept, "key").text);
     }
     if (import->check.locks > 0) {
-        log_message("consens import: left out %s of Consul's locks",
+        log_message("consens import: left out %s of locks",
                     plural_of(import->check.locks, "key").text);
     }
     if (import->error_code == NULL) {

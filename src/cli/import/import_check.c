@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "cli/console.h"
 #include "client/request.h"
+#include "protocol/api/lock.h"
 
 enum { LOCKS_SHOWN = 10 };
 
@@ -136,13 +137,16 @@ int import_check_next(struct import_check *check, struct error *out_error)
     if (found == IMPORT_MALFORMED || !read_key(check, &key, &reason)) {
         return refuse(file, &reason, out_error);
     }
-    if (key.is_lock && check->locks++ < LOCKS_SHOWN) {
+    const bool is_marker = lock_is_marker(key.key, key.owner);
+    const bool is_left_out = key.is_lock || is_marker;
+    if (is_left_out && check->locks++ < LOCKS_SHOWN) {
         console_clear_progress();
-        log_message("consens import: \"%s\" is left out: it is a lock of Consul, which "
+        log_message("consens import: \"%s\" is left out: it is %s, which "
                     "nobody would release",
-                    console_show_key(key.key).text);
+                    console_show_key(key.key).text,
+                    is_marker ? "the marker of a lock" : "a lock of Consul");
     }
-    if (!key.is_lock && !import_spool_add(&check->keys, &key)) {
+    if (!is_left_out && !import_spool_add(&check->keys, &key)) {
         check->error_code = "failed";
         (void)error_set(out_error,
                         "more than %d MiB of keys need a temporary file, which cannot be "

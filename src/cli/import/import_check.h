@@ -16,7 +16,7 @@ struct import_check {
     struct import_file file;
     struct import_fields fields;
     struct import_spool keys;
-    uint64_t locks;         // keys of Consul's locks, which are left out
+    uint64_t locks;         // markers, and keys of Consul's locks, which are left out
     uint64_t array;         // the present one: file.arrays
     bool has_value;         // one of its keys from etcd has a value
     uint64_t etcd_line;     // of its first key from etcd; 0: none

@@ -150,6 +150,7 @@ static void apply_plain(struct kv *kv,
                         struct response *out_response)
 {
     struct key_result *result = &out_response->result;
+    struct operation write = command->op;
     const struct item *item = command->condition == COMMAND_ALWAYS
                                   ? NULL
                                   : items_find(&kv->items, command->op.key);
@@ -163,7 +164,8 @@ static void apply_plain(struct kv *kv,
         result->status = reason_status(cause);
         return;
     }
-    operation_apply(kv, &command->op, nullptr, kv->revision + 1, time_ms, NULL, result);
+    locks_keep_terms(kv, &write);
+    operation_apply(kv, &write, nullptr, kv->revision + 1, time_ms, NULL, result);
     (void)state_remove_owned(kv);
 }
 
@@ -186,32 +188,35 @@ static void apply_idempotent(struct kv *kv,
                              uint64_t time_ms,
                              struct response *out_response)
 {
-    switch (idempotency_find(&kv->idempotency, kv->level, command, out_response)) {
+    struct cs_buffer storage = {};
+    const struct command request = locks_request_of(kv, command, &storage);
+    switch (idempotency_find(&kv->idempotency, kv->level, &request, out_response)) {
     case IDEMPOTENCY_NEW:
         txn_apply(kv, command, time_ms, out_response);
         if (out_response->result.status != CS_PRECONDITION) {
-            idempotency_store(&kv->idempotency, kv->level, command, time_ms, &kv->effect,
+            idempotency_store(&kv->idempotency, kv->level, &request, time_ms, &kv->effect,
                               out_response);
         } else if (!command->is_patient) {
             conditions_describe_failure(kv, command, out_response);
-            idempotency_store(&kv->idempotency, kv->level, command, time_ms, &kv->effect,
+            idempotency_store(&kv->idempotency, kv->level, &request, time_ms, &kv->effect,
                               out_response);
         }
-        return;
+        break;
     case IDEMPOTENCY_REPLAY:
         out_response->is_replay = true;
         if (has_read(kv, command, out_response->result.status)) {
             idempotency_hide_erased(&kv->idempotency, command, out_response,
                                     &kv->scratch->results);
         }
-        return;
+        break;
     case IDEMPOTENCY_DIFFERS:
         out_response->result.status = CS_ONCE_DIFFERS;
-        return;
+        break;
     case IDEMPOTENCY_FULL:
         out_response->result.status = CS_OVERLOADED;
-        return;
+        break;
     }
+    buffer_fini(&storage);
 }
 
 /* A command implies its level. That only matters in old logs: new ones begin with a level (K3). */

@@ -102,6 +102,16 @@ printf '{"key":"locks/%s","value":""}\n' 1 3 | "$consens" import >out 2>&1
 like 'an import skips it' '^3 .*"locks/1" is skipped: it belongs to a held lock' "$? $(paste -sd' ' out)"
 is 'its holder has noticed nothing' 'locks/1 locks/1/.consens-lock locks/3 ' "$("$consens" ls locks/ | paste -sd' ') $(cat locks-1.err)"
 
+# ---- a lock can always end
+token=$(field_of "$(http_lock kept/l '')" token)
+http kept/l -XPUT -d address -H "Consens-Fence: kept/l=$token" >out
+is "its holder's put keeps its TTL" '60000 address' "$("$consens" get kept/l --json | jq -r '"\(.ttl_ms) \(.value)"')"
+"$consens" export kept/ >kept.json
+http -/json/unlock -d "{\"key\": \"kept/l\", \"token\": $token}" >out
+"$consens" import kept.json >out 2>&1
+like 'an import leaves its marker out' '^0 .*"kept/l/.consens-lock" is left out: it is the marker' "$? $(paste -sd' ' out)"
+is '... so the key is a plain one' 'kept/l deleted' "$("$consens" ls kept/) $("$consens" del kept/l)"
+
 # ---- a break
 is 'an administrator breaks it' deleted "$("$consens" del locks/1 --break-lock)"
 wait "$holder"

@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "base/work.h"
 #include "protocol/api/lock.h"
+#include "protocol/wire/branches.h"
 
 struct tokens {
     const struct condition *conditions;
@@ -28,14 +29,32 @@ static bool owns(const struct kv *kv,
     return marker != nullptr && view_compare(item_view(marker).owner, owner) == 0;
 }
 
-static bool is_lock(const struct kv *kv, struct cs_view key)
+/* A key that has neither a TTL nor an owner would never end, so no marker makes it a lock. */
+static bool can_end(const struct item *item)
 {
+    const struct kv_item view = item_view(item);
+    return view.ttl_ms > 0 || view.owner.bytes > 0;
+}
+
+static bool is_lock(const struct kv *kv, const struct item *item)
+{
+    const struct cs_view key = item_key(item);
     struct cs_view name = {};
     struct cs_view id = {};
     kv->scratch->work += (1 + visits_of_long_key(key.bytes)) * WORK_OF_VISIT;
-    return owns(kv, key, key, "/" LOCK_MARKER, id) ||
-           (lock_split_seat(key, &name, &id) &&
-            owns(kv, key, name, "/" LOCK_MARKER "/", id));
+    return can_end(item) && (owns(kv, key, key, "/" LOCK_MARKER, id) ||
+                             (lock_split_seat(key, &name, &id) &&
+                              owns(kv, key, name, "/" LOCK_MARKER "/", id)));
+}
+
+/* Returns the lock whose marker this is, or NULL. */
+static const struct item *find_marked_lock(const struct kv *kv,
+                                           const struct kv_item *marker)
+{
+    const struct item *lock = lock_is_marker(marker->key, marker->owner)
+                                  ? items_find(&kv->items, marker->owner)
+                                  : nullptr;
+    return lock != nullptr && can_end(lock) ? lock : nullptr;
 }
 
 static bool has_token(const struct kv *kv, struct tokens tokens, const struct item *item)
@@ -61,8 +80,7 @@ owns_lock(const struct kv *kv, const struct owner *owner, struct tokens tokens)
     LIST_FOREACH(owned, &owner->owned, owned)
     {
         const struct item *item = item_of_expiry(owned);
-        if (!item_is_marked(item) && is_lock(kv, item_key(item)) &&
-            !has_token(kv, tokens, item)) {
+        if (!item_is_marked(item) && is_lock(kv, item) && !has_token(kv, tokens, item)) {
             return true;
         }
     }
@@ -101,10 +119,9 @@ enum kv_reason locks_check(const struct kv *kv,
         return REASON_NONE;
     }
     const struct kv_item view = item_view(item);
-    if (lock_is_marker(view.key, view.owner)) { // a break would not reach its holder
-        const struct item *lock = items_find(&kv->items, view.owner);
-        return lock == nullptr || has_token(kv, tokens, lock) ? REASON_NONE
-                                                              : REASON_KEY_IS_MARKER;
+    const struct item *lock = find_marked_lock(kv, &view);
+    if (lock != nullptr) { // a break would not reach its holder
+        return has_token(kv, tokens, lock) ? REASON_NONE : REASON_KEY_IS_MARKER;
     }
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, view.key);
     const bool breaks =
@@ -112,7 +129,7 @@ enum kv_reason locks_check(const struct kv *kv,
     if (owner == nullptr || breaks || has_token(kv, tokens, item)) {
         return REASON_NONE;
     }
-    if (is_lock(kv, view.key)) {
+    if (is_lock(kv, item)) {
         return REASON_KEY_IS_LOCK;
     }
     return may_end(write, &view) && owns_lock(kv, owner, tokens) ? REASON_KEY_OWNS_LOCK
@@ -125,12 +142,54 @@ bool locks_spare(const struct kv *kv, const struct item *item)
         return false;
     }
     const struct kv_item view = item_view(item);
-    if (lock_is_marker(view.key, view.owner)) {
+    if (find_marked_lock(kv, &view) != nullptr) {
         return true;
     }
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, view.key);
     return owner != nullptr &&
-           (is_lock(kv, view.key) || owns_lock(kv, owner, (struct tokens){}));
+           (is_lock(kv, item) || owns_lock(kv, owner, (struct tokens){}));
+}
+
+void locks_keep_terms(const struct kv *kv, struct operation *write)
+{
+    // An undo states all terms of a key.
+    const struct item *item =
+        may_have_locks(kv) && write->number == OP_PUT && write->planned_at == 0
+            ? items_find(&kv->items, write->key)
+            : nullptr;
+    if (item == nullptr || !can_end(item)) {
+        return;
+    }
+    const struct kv_item now = item_view(item);
+    const bool names_others =
+        write->lease != 0 || write->ttl_left_ms != 0 ||
+        (write->ttl_ms != 0 && write->ttl_ms != now.ttl_ms) ||
+        (write->owner.bytes > 0 && view_compare(write->owner, now.owner) != 0);
+    if (!names_others && locks_spare(kv, item)) {
+        write->flags |= OPERATION_KEEPS;
+    }
+}
+
+/* ---- retries ---- */
+
+struct command locks_request_of(const struct kv *kv,
+                                const struct command *txn,
+                                struct cs_buffer *storage)
+{
+    struct command request = *txn;
+    struct branches branches;
+    if (!state_decode(kv, txn, &branches)) {
+        return request;
+    }
+    // No client can state the condition on claims, so only that transaction has it.
+    const uint32_t count = branches.total.condition_count;
+    if (branches.count == 1 && branches.total.operation_count == 2 && count > 0 &&
+        branches.conditions[count - 1].what == CONDITION_CLAIM) {
+        branches.sizes = &(struct branch_size){count - 1, 1};
+        branches_pack(storage, &branches);
+        request.branches = view_of_buffer(storage);
+    }
+    return request;
 }
 
 /* ---- the claims of etcd's clients ---- */

@@ -57,6 +57,7 @@ static struct txn_trace check_all(const struct kv *kv,
         return twice;
     }
     for (uint32_t i = 0; i < count; i++) {
+        locks_keep_terms(kv, &operations[i]);
         bytes += operation_result_bytes(kv, &operations[i]);
     }
     // Only old logs have the lower limit.
@@ -374,6 +375,9 @@ bool kv_has_ended_lock(const struct kv *kv,
     for (uint32_t i = 0; i < branches.sizes[branch].operation_count; i++, operation++) {
         struct key_result result;
         if (!key_result_take(&rest, &result)) {
+            if (i > 0) {
+                break; // the lock was granted as a plain put, without a marker (K19)
+            }
             result = replay->result;
         }
         if (operation->number != OP_PUT || !operation_is_leased(operation)) {

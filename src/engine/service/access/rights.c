@@ -61,6 +61,12 @@ void rights_explain(const struct user *user,
 {
     (void)error_set(out, "the user %.*s lacks the right %s", (int)user->name.bytes,
                     (const char *)user->name.data, missing->right);
+    // A write to keys lacks a right without a key only if it breaks a lock (K20).
+    if (missing->role == NULL && (operation == OP_DELETE || operation == OP_TXN)) {
+        error_add(out, ", which breaking a lock needs. Send the lock's fencing token "
+                       "instead, wait until it expires, or ask an administrator");
+        return;
+    }
     if (user->account != NULL) {
         explain_permission(operation, missing, out);
         return;

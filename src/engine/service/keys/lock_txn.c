@@ -15,6 +15,9 @@ static struct cs_view join(struct cs_buffer *out, struct cs_view name, const cha
 struct command
 lock_txn_of(const struct command *put, uint32_t level, struct cs_buffer *storage)
 {
+    if (level < LEVEL_GUARDED_LOCKS) {
+        return *put; // a retry may reach a node of an earlier release
+    }
     const struct cs_view name = put->op.key;
     struct cs_buffer marker = {};
     struct cs_buffer first_claim = {};
@@ -23,17 +26,12 @@ lock_txn_of(const struct command *put, uint32_t level, struct cs_buffer *storage
     const struct operation operations[] = {
         put->op,
         {.number = OP_PUT, .key = join(&marker, name, "/" LOCK_MARKER), .owner = name}};
-    // Below that level, a key that has an owner can own no marker.
-    const bool is_guarded = level >= LEVEL_GUARDED_LOCKS;
-    struct branch_size size = {command_list_conditions(put, conditions),
-                               is_guarded || put->op.owner.bytes == 0 ? 2 : 1};
-    if (is_guarded) {
-        conditions[size.condition_count++] =
-            (struct condition){.what = CONDITION_CLAIM,
-                               .relation = RELATION_EQUAL,
-                               .key = join(&first_claim, name, "/-"),
-                               .end = join(&claims_end, name, "/g")};
-    }
+    struct branch_size size = {command_list_conditions(put, conditions), 2};
+    conditions[size.condition_count++] =
+        (struct condition){.what = CONDITION_CLAIM,
+                           .relation = RELATION_EQUAL,
+                           .key = join(&first_claim, name, "/-"),
+                           .end = join(&claims_end, name, "/g")};
     branches_pack(storage, &(struct branches){.count = 1,
                                               .sizes = &size,
                                               .conditions = conditions,
