@@ -515,6 +515,28 @@ static void a_request_tells_whether_it_grows(void **context)
     buffer_fini(&bytes);
 }
 
+static void an_incr_grows_only_if_it_lengthens_its_counter(void **context)
+{
+    struct state *state = *context;
+    struct cs_buffer bytes = {};
+    for (int64_t sum = 10; sum >= -1; sum--) {
+        const struct operation incr = {.number = OP_INCR,
+                                       .key = TEXT("n"),
+                                       .amount = sum - 6};
+        bytes.bytes = 0;
+        branches_pack(&bytes, &(struct branches){.count = 1,
+                                                 .sizes = &(struct branch_size){0, 1},
+                                                 .operations = &incr});
+        (void)apply(state,
+                    &(struct command){
+                        .op = {.number = OP_PUT, .key = TEXT("n"), .value = TEXT("6")}});
+        const struct command txn = {.op.number = OP_TXN,
+                                    .branches = view_of_buffer(&bytes)};
+        assert_int_equal(kv_growth(state->kv, &txn), sum < 0 || sum > 9 ? 20 - 1 : 0);
+    }
+    buffer_fini(&bytes);
+}
+
 static void repeated_request_gets_its_first_answer(void **context)
 {
     struct state *state = *context;
@@ -698,6 +720,7 @@ int main(void)
         TEST(the_largest_keys_and_answers_can_be_saved),
         TEST(one_request_deletes_a_limited_number_of_keys),
         TEST(a_request_tells_whether_it_grows),
+        TEST(an_incr_grows_only_if_it_lengthens_its_counter),
         TEST(repeated_request_gets_its_first_answer),
         TEST(repeated_failure_tells_what_was_found_the_first_time),
         TEST(repeated_failure_in_a_session_tells_the_key),

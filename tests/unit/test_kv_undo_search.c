@@ -304,6 +304,17 @@ static void judge_holder(const struct state *before, const struct copy *now, uin
     }
 }
 
+/* V13: a key that the undo has left alone ends no sooner than before. */
+static void
+judge_owned(const struct state *before, const struct state *after, uint32_t key)
+{
+    const uint32_t owner = after->keys[key].owner;
+    const struct copy *old = &before->keys[owner];
+    const struct copy *now = &after->keys[owner];
+    REQUIRE(now->ttl_ms == 0 ||
+            (old->ttl_ms > 0 && now->deadline_ms >= old->deadline_ms));
+}
+
 /* V13 and V14, for a key that the undo has put. An owner stays the same when it is written. */
 static void judge_return(const struct state *target,
                          const struct state *planned,
@@ -348,6 +359,7 @@ static void undo(struct undo_query query, uint32_t race_count)
     for (uint32_t key = 0; key < KEYS; key++) {
         const struct copy *now = &after.keys[key];
         if (now->modified == before.keys[key].modified) {
+            judge_owned(&before, &after, key);
             continue;
         }
         judge_holder(&before, now, key);
@@ -445,10 +457,46 @@ static void no_undo_harms_a_holder_or_reveals_a_foreign_key(void **state)
                 seen.leased > 0 && seen.compared > 0 && seen.revived > 0);
 }
 
+static void an_expired_key_returns_from_a_touch_unless_it_was_a_lock(void **state)
+{
+    (void)state;
+    const struct cs_view name = view_of_text(NAMES[LOCK]);
+    const struct operation puts[] = {
+        {.number = OP_PUT, .key = name, .ttl_ms = (uint64_t)9 * TTL_MS},
+        {.number = OP_PUT, .key = view_of_text(NAMES[MARKER]), .owner = name}};
+    const struct operation touch = {.number = OP_TOUCH, .key = name, .ttl_ms = TTL_MS};
+    for (uint32_t count = 1; count <= 2; count++) {
+        begin(count);
+        (void)apply_branches(&(struct branches){.count = 1,
+                                                .sizes = &(struct branch_size){0, count},
+                                                .operations = puts});
+        const uint64_t since = world.revision;
+        const struct condition token = {.what = CONDITION_CREATED,
+                                        .relation = RELATION_EQUAL,
+                                        .key = name,
+                                        .number = since};
+        (void)apply_branches(&(struct branches){.count = 1,
+                                                .sizes = &(struct branch_size){1, 1},
+                                                .conditions = &token,
+                                                .operations = &touch});
+        pass_time((uint64_t)2 * TTL_MS);
+        assert_int_equal(world.revision, since + 2);
+        undo((struct undo_query){.since = since,
+                                 .until = since + 1,
+                                 .as_of = world.revision,
+                                 .time_ms = world.now_ms,
+                                 .is_confirmed = true},
+             0);
+        assert_int_equal(copy_state().keys[LOCK].created != 0, count == 1);
+    }
+    kv_destroy(&world.kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_undo_harms_a_holder_or_reveals_a_foreign_key),
+        cmocka_unit_test(an_expired_key_returns_from_a_touch_unless_it_was_a_lock),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

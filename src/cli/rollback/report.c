@@ -103,6 +103,12 @@ static void print_key(struct rollback_report *report, const struct undo_change *
     } else {
         print_change(report, (const char *)line.data, change);
     }
+    if (change->write.ttl_ms > 0) { // on stderr, because scripts read stdout
+        (void)fflush(stdout);
+        log_message("consens %s: %s gets its TTL back, with %llu s left",
+                    report->remote->command, (const char *)line.data,
+                    (unsigned long long)((change->write.ttl_left_ms + 999) / 1000));
+    }
     buffer_fini(&line);
 }
 

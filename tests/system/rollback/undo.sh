@@ -15,6 +15,11 @@ export CONSENS_ENDPOINTS
 # ---- TTLs, owners and fencing tokens
 { c put web/lease 1 --ttl 1h && c put far 1 --owner web/lease; } >out
 token=$(c get web/lease --json | jq .created)
+{ c put touched kept && c put overwritten kept && c put twice kept; } >out
+touch=$(revision_of touch touched --ttl 1s)
+overwrite=$(revision_of put overwritten brief --ttl 1s)
+first=$(revision_of put twice 1 --ttl 1h)
+c put twice 2 --ttl 1s >out
 c txn <<<'{"then": [["put", "web/brief", "1", {"ttl_ms": 4000}], ["put", "witness", "1", {"ttl_ms": 4000}]]}' >out
 deletion=$(revision_of clear web/)
 is_gone() { ! c get witness >out 2>&1; }
@@ -23,6 +28,16 @@ is 'a key that would have expired is skipped' 'skip   web/brief: it would have e
     "$({ c undo "$deletion" --yes 2>err; echo $?; } | paste -sd'|')"
 is 'the others have their TTL and their owner' '3600000 web/lease' "$(c export | jq -r '.ttl_ms, .owner | values' | tac | xargs)"
 is 'the old fencing token is void' 3 "$(c put x 1 --fence "web/lease=$token" >out 2>&1; echo $?)"
+
+is 'a preview from before an expiry does not cover it' changed "$(post "revision=$overwrite&as-of=$overwrite&yes" | jq -r '.changes[].reason')"
+{ c undo "$touch" --yes && c undo "$overwrite" --yes; } >out 2>err
+is 'the expiry that a write has caused is no later change' 'kept kept' "$(c get touched) $(c get overwritten)"
+is '... but that of a later write is' changed "$(post "revision=$first" | jq -r '.changes[].reason')"
+c put owner 1 --ttl 1h >out
+lasting=$(revision_of put owner 2)
+like 'a preview shows that a TTL returns' 'owner gets its TTL back, with 3[56].. s left' "$(c undo "$lasting" 2>&1)"
+c put owned 1 --owner owner >out
+is '... which an owner does not get' owning "$(post "revision=$lasting&yes" | jq -r '.changes[].reason')"
 
 # ---- a held lock
 c lock held/job -- true >out 2>err

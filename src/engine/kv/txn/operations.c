@@ -344,6 +344,16 @@ static uint64_t expiry_growth(const struct operation *operation, const struct it
     return expires && (item == NULL || !item->has_expiry) ? sizeof(struct expiry) : 0;
 }
 
+/* True for an incr whose sum is no longer than the item's value. */
+static bool fits_counter(const struct operation *operation, const struct item *item)
+{
+    int64_t sum = 0;
+    return operation->number == OP_INCR && item != nullptr &&
+           item->value_bytes <= LIMIT_NUMBER_BYTES &&
+           add_amount(item, operation, &sum) == REASON_NONE &&
+           (size_t)snprintf(nullptr, 0, "%" PRId64, sum) <= item->value_bytes;
+}
+
 uint64_t operation_growth(const struct kv *kv, const struct operation *operation)
 {
     enum op_effect effect = op_effect(operation->number);
@@ -352,7 +362,7 @@ uint64_t operation_growth(const struct kv *kv, const struct operation *operation
     }
     const struct item *item =
         effect == EFFECT_CREATES ? NULL : items_find(&kv->items, operation->key);
-    if (effect == EFFECT_RENEWS) {
+    if (effect == EFFECT_RENEWS || fits_counter(operation, item)) {
         return item != NULL ? expiry_growth(operation, item) : 0;
     }
     uint64_t bytes =
@@ -478,8 +488,9 @@ static bool would_cascade(const struct kv *kv,
 }
 
 /*
- * True if the write of an undo would end what a process has come to hold since the plan, or give
- * a key to a successor of its owner or lease (V13, V14). Neither changes the key's revision.
+ * True if the write of an undo would end what a process has come to hold since the plan, give a
+ * TTL to a key that has become an owner, or give a key to a successor of its owner or lease (V13,
+ * V14). None of these changes the key's revision.
  */
 static bool is_plan_outdated(const struct kv *kv, const struct operation *write)
 {
@@ -492,6 +503,10 @@ static bool is_plan_outdated(const struct kv *kv, const struct operation *write)
     }
     if (write->owner.bytes > 0) {
         (void)kv_get(kv, write->owner, &owner);
+    }
+    if (write->ttl_ms > 0 && now.version > 0 && now.ttl_ms == 0 &&
+        is_owning(kv, write->key)) {
+        return true;
     }
     return holder.ttl_ms > 0 ||
            (write->ttl_left_ms > 0 && write->ttl_left_ms < now.ttl_ms) ||

@@ -29,14 +29,20 @@ struct plan {
     struct changed_keys later; // those keys, if the tombstones may lack some
     bool has_former_owners;
     uint64_t former_work;           // of finding them, which must not shorten the page
-    struct cs_buffer former_owners; // const struct item *
+    struct cs_buffer former_owners; // struct former_owner
     struct cs_view returning;       // the last owner that was found to return
     struct undo_page page;
     struct cs_buffer changes;
     size_t bytes;
     uint32_t count;
     struct cs_view keys[UNDO_PAGE_KEYS];
-    bool has_pulled; // some key has come before its turn
+    bool has_pulled;  // some key has come before its turn
+    bool lacks_index; // of a revision with expiries, so the page must be planned again
+};
+
+struct former_owner {
+    const struct item *item;
+    bool is_key_reverted; // the undo covers the write that gave it the key
 };
 
 /* ---- one key ---- */
@@ -71,6 +77,38 @@ static bool may(const struct plan *plan, enum op operation, struct cs_view key)
            user_is_granted(user, key, operation == OP_PUT);
 }
 
+/*
+ * True if the item that the reverted writes have left has expired in this revision, and the preview
+ * has seen that. A lock does not count: its marker has ended too, and it must not return (V13).
+ */
+static bool has_only_expired(struct plan *plan, struct cs_view key, uint64_t revision)
+{
+    const struct history *history = &plan->kv->history;
+    if (revision > plan->query->as_of || revision <= history->floor) {
+        return false;
+    }
+    struct changed_keys ended;
+    struct cs_buffer marker = {};
+    uint64_t work = 0;
+    bool is_expiry = false;
+    undo_append_marker(&marker, key);
+    if (changed_keys_init(&ended, history, revision - 1, revision, WORK_OF_TURN, &work)) {
+        const uint64_t position = changed_keys_find_last(&ended, key, &work);
+        const struct history_record record = position != 0
+                                                 ? history_read_old(history, position)
+                                                 : (struct history_record){};
+        is_expiry = record.reason == REASON_EXPIRED &&
+                    record.old.modified_revision <= plan->unchanged_until &&
+                    changed_keys_find_last(&ended, view_of_buffer(&marker), &work) == 0;
+    } else {
+        plan->lacks_index = true;
+    }
+    plan->target.work += work;
+    changed_keys_fini(&ended);
+    buffer_fini(&marker);
+    return is_expiry;
+}
+
 /* A missing key may have been created and deleted again. */
 static bool has_changed(struct plan *plan, struct cs_view key, const struct item *item)
 {
@@ -80,18 +118,73 @@ static bool has_changed(struct plan *plan, struct cs_view key, const struct item
     }
     if (kv_next_deletion(plan->kv, key, &deletion) &&
         view_compare(deletion.key, key) == 0) {
-        return deletion.revision > plan->unchanged_until;
+        return deletion.revision > plan->unchanged_until &&
+               !has_only_expired(plan, key, deletion.revision);
     }
-    const uint64_t position = changed_keys_find(
-        &plan->later, (struct key_cursor){BEFORE_KEY, key}, &plan->target.work);
+    const uint64_t position =
+        changed_keys_find_last(&plan->later, key, &plan->target.work);
     return position != 0 &&
-           view_compare(history_key(&plan->kv->history, position), key) == 0;
+           !has_only_expired(plan, key,
+                             history_read_old(&plan->kv->history, position).revision);
 }
 
 /* NULL: the key owns no others. */
 static const struct owner *find_owned(const struct plan *plan, struct cs_view key)
 {
     return expiries_find_owner(&plan->kv->items.expiries, key);
+}
+
+/* ---- keys that have left their owner since the preview ---- */
+
+/* True if the undo reverts the write that made this item, which has an owner. */
+static bool is_reverted(const struct plan *plan, const struct kv_item *item)
+{
+    return item->ttl_ms == 0 && item->modified_revision > plan->query->since &&
+           item->modified_revision <= plan->unchanged_until &&
+           range_has(plan->query->range, item->key);
+}
+
+/* Lists the owners of the keys that the preview has seen, and that have changed since. */
+static void find_former_owners(struct plan *plan)
+{
+    const struct history *history = &plan->kv->history;
+    const uint64_t as_of = plan->query->as_of;
+    const uint64_t first = history_find_after(history, larger(as_of, history->floor));
+    const uint64_t end = smaller(history->end, first + LIMIT_VISITED_KEYS);
+    struct former_owner last = {};
+    for (uint64_t position = first; position < end; position++) {
+        const struct kv_item old = history_read_old(history, position).old;
+        if (old.owner.bytes == 0 || old.modified_revision > as_of) {
+            continue;
+        }
+        const struct item *owner = items_find(&plan->kv->items, old.owner);
+        const bool is_key_reverted = is_reverted(plan, &old);
+        if (owner != NULL &&
+            (owner != last.item || is_key_reverted != last.is_key_reverted) &&
+            owner->modified_revision > plan->query->since) {
+            last = (struct former_owner){owner, is_key_reverted};
+            buffer_append(&plan->former_owners, &last, sizeof last);
+        }
+    }
+    plan->has_former_owners = true;
+    plan->former_work = (end - first) * WORK_OF_VISIT;
+}
+
+static bool was_owning(struct plan *plan, struct cs_view key, bool counts_reverted)
+{
+    if (!plan->has_former_owners) {
+        find_former_owners(plan);
+    }
+    const struct item *item = items_find(&plan->kv->items, key);
+    const struct former_owner *owners = (const void *)plan->former_owners.data;
+    const size_t count = plan->former_owners.bytes / sizeof *owners;
+    plan->target.work += count / WORK_OF_STEP;
+    for (size_t i = 0; i < count; i++) {
+        if (owners[i].item == item && (counts_reverted || !owners[i].is_key_reverted)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- what running processes hold (V13) ---- */
@@ -159,6 +252,18 @@ static bool was_claim(const struct operation *put)
            memcmp(put->key.data + put->key.bytes - bytes, end, bytes) == 0;
 }
 
+/* True if a key that owns others would get a lease, an owner or a first TTL, and they with it. */
+static bool
+would_bind_owner(struct plan *plan, const struct operation *put, const struct item *item)
+{
+    if (put->ttl_ms > 0 && item != nullptr && item_view(item).ttl_ms == 0 &&
+        (find_owned(plan, put->key) != nullptr || was_owning(plan, put->key, true))) {
+        return true;
+    }
+    return (put->lease != 0 || put->owner.bytes > 0) &&
+           find_owned(plan, put->key) != nullptr;
+}
+
 /* ---- the verdict ---- */
 
 /* Ignores the key's wanted owner, and the keys that its deletion would take along. */
@@ -197,7 +302,7 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
          lease.first_revision > wanted->revision)) { // another one with the same id (V14)
         return UNDO_SKIP_NO_LEASE;
     }
-    if ((put->lease != 0 || put->owner.bytes > 0) && find_owned(plan, put->key) != NULL) {
+    if (would_bind_owner(plan, put, item)) {
         return UNDO_SKIP_OWNING;
     }
     return item == NULL ? UNDO_CREATE : UNDO_UPDATE;
@@ -264,57 +369,6 @@ static bool will_have_owner(struct plan *plan, const struct wanted *wanted)
     return view_compare(key, plan->returning) == 0;
 }
 
-/* True if the undo reverts the write that made this item, which has an owner. */
-static bool is_reverted(const struct plan *plan, const struct kv_item *item)
-{
-    return item->ttl_ms == 0 && item->modified_revision > plan->query->since &&
-           item->modified_revision <= plan->unchanged_until &&
-           range_has(plan->query->range, item->key);
-}
-
-/* Lists the owners that the preview has skipped for the sake of a key which has left them since. */
-static void find_former_owners(struct plan *plan)
-{
-    const struct history *history = &plan->kv->history;
-    const uint64_t as_of = plan->query->as_of;
-    const uint64_t first = history_find_after(history, larger(as_of, history->floor));
-    const uint64_t end = smaller(history->end, first + LIMIT_VISITED_KEYS);
-    const struct item *last = NULL;
-    for (uint64_t position = first; position < end; position++) {
-        const struct kv_item old = history_read_old(history, position).old;
-        if (old.owner.bytes == 0 || old.modified_revision > as_of ||
-            is_reverted(plan, &old)) {
-            continue;
-        }
-        const struct item *owner = items_find(&plan->kv->items, old.owner);
-        if (owner != NULL && owner != last &&
-            owner->modified_revision > plan->query->since) {
-            buffer_append(&plan->former_owners, (const void *)&owner,
-                          sizeof(struct item *));
-            last = owner;
-        }
-    }
-    plan->has_former_owners = true;
-    plan->former_work = (end - first) * WORK_OF_VISIT;
-}
-
-static bool was_owning(struct plan *plan, struct cs_view key)
-{
-    if (!plan->has_former_owners) {
-        find_former_owners(plan);
-    }
-    const struct item *item = items_find(&plan->kv->items, key);
-    const struct item *const *owners = (const void *)plan->former_owners.data;
-    const size_t count = plan->former_owners.bytes / sizeof(struct item *);
-    plan->target.work += count / WORK_OF_STEP;
-    for (size_t i = 0; i < count; i++) {
-        if (owners[i] == item) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* True if deleting the key would take along a key that the undo does not revert. */
 static bool would_cascade(struct plan *plan, struct cs_view key)
 {
@@ -327,7 +381,7 @@ static bool would_cascade(struct plan *plan, struct cs_view key)
             return true;
         }
     }
-    return was_owning(plan, key);
+    return was_owning(plan, key, false);
 }
 
 /*
@@ -536,9 +590,12 @@ bool undo_plan(const struct kv *kv,
                  .level = kv->level,
                  .planned_at = kv->level >= LEVEL_SAME_OWNERS ? kv->revision : 0,
                  .room_bytes = history_room(&kv->history)}};
-    const bool is_ready = prepare(&plan);
+    bool is_ready = prepare(&plan);
     if (is_ready) {
         fill_page(&plan);
+        is_ready = !plan.lacks_index;
+    }
+    if (is_ready) {
         plan.page.changes = view_of_buffer(&plan.changes);
         undo_page_pack(out, &plan.page);
     }
