@@ -252,7 +252,7 @@ static const struct cli_command COMMANDS[] = {
       "once the lock is lost. Over HTTP, send the token in the header Consens-Fence.\n"
       "COMMAND inherits the endpoints, the CA file and the access token.\n"
       "NAME owns the key NAME/.consens-lock, for which \"etcdctl lock\" waits.\n"
-      "Other clients cannot change or delete the lock; see del --break-lock.\n"
+      "Other clients cannot change or delete the lock; see the help of del.\n"
       "\n"
       "--every records a success in NAME.last; after a failure, the next machine runs\n"
       "COMMAND. Periods are counted in UTC. With --holders, a command with another N\n"

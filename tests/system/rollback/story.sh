@@ -142,11 +142,11 @@ if [ "$case" = small ]; then
     go_back_to_backup 'beyond the history' app/
     exit
 fi
-kill_nine 1 # only the others keep their history
+kill_nine 1
 start 1
 must until_true 60 admin get load/0
 go_back 'within the history' app/ "$good"
 crash
 start_nodes
 must until_true 60 admin get load/0
-go_back_to_backup 'after a crash' web/
+go_back 'after a crash' web/ "$good"

@@ -487,6 +487,12 @@ static bool would_cascade(const struct kv *kv,
     return false;
 }
 
+static struct kv_item find_or_zeros(const struct kv *kv, struct cs_view key)
+{
+    const struct item *item = key.bytes > 0 ? items_find(&kv->items, key) : nullptr;
+    return item != nullptr ? item_view(item) : (struct kv_item){};
+}
+
 /*
  * True if the write of an undo would end what a process has come to hold since the plan, give a
  * TTL to a key that has become an owner, or give a key to a successor of its owner or lease (V13,
@@ -494,16 +500,10 @@ static bool would_cascade(const struct kv *kv,
  */
 static bool is_plan_outdated(const struct kv *kv, const struct operation *write)
 {
-    struct kv_item now = {};
-    struct kv_item holder = {};
-    struct kv_item owner = {};
+    const struct kv_item now = find_or_zeros(kv, write->key);
+    const struct kv_item holder = find_or_zeros(kv, now.owner);
+    const struct kv_item owner = find_or_zeros(kv, write->owner);
     const struct lease *lease = leases_find(&kv->items.leases, write->lease);
-    if (kv_get(kv, write->key, &now) == CS_OK && now.owner.bytes > 0) {
-        (void)kv_get(kv, now.owner, &holder);
-    }
-    if (write->owner.bytes > 0) {
-        (void)kv_get(kv, write->owner, &owner);
-    }
     if (write->ttl_ms > 0 && now.version > 0 && now.ttl_ms == 0 &&
         is_owning(kv, write->key)) {
         return true;
