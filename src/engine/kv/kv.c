@@ -165,7 +165,7 @@ static void apply_plain(struct kv *kv,
         return;
     }
     locks_keep_terms(kv, &write);
-    operation_apply(kv, &write, nullptr, kv->revision + 1, time_ms, NULL, result);
+    operation_apply(kv, &write, nullptr, kv->revision + 1, time_ms, result);
     (void)state_remove_owned(kv);
 }
 

@@ -30,14 +30,16 @@ check() {
     call 0 auth/enable '{}' >/dev/null
     log_in
     like "$scheme: the login is valid at first" '"TTL":"600"' "$(call 0 lease/grant '{"ID":7,"TTL":600}')"
-    kill_nine 1
-    LD_PRELOAD=$here/../../build/release/chaos-preload.so CHAOS_CONTROL=$work/two-hours-later start 1
+    for i in 0 1; do
+        kill_nine $i
+        LD_PRELOAD=$here/../../build/release/chaos-preload.so CHAOS_CONTROL=$work/two-hours-later start $i
+    done
     until_true 30 all_ready
     like 'expired, it renews over JSON' '"TTL":"600"' "$(call 1 lease/keepalive '{"ID":7}')"
     like 'also in a stream' '("TTL":"600".*){2}' "$(call 1 lease/keepalive '{"ID":7} {"ID":7}')"
     like 'and over gRPC, but cannot watch' '^600 .*invalid auth token$' "$(over_grpc)"
     like 'or read' 'invalid auth token' "$(call 1 kv/range '{"key":"YQ=="}')"
-    call 0 auth/user/changepw '{"name":"root","password":"second"}' >/dev/null
+    (log_in && call 0 auth/user/changepw '{"name":"root","password":"second"}') >/dev/null
     like 'void, it does not renew over JSON' 'invalid auth token' "$(call 1 lease/keepalive '{"ID":7}')"
     like 'or over gRPC' '^0 .*invalid auth token$' "$(over_grpc)"
 }

@@ -21,13 +21,14 @@ like 'the command asks the other nodes' '^0: .*revision 2 .*: --revision 3 red$'
 like '... unless discovery is off' '^4: ' "$(CONSENS_DISCOVERY=off outcome on 0 get app/color --at "$red")"
 is 'history also asks them' "$(on 1 history app/color | grep -c unknown)" "$(on 0 history app/color | grep -c unknown)"
 
-on 0 snapshot save backup >out 2>&1 # after the crash, the history begins here
+on 0 snapshot save backup >out 2>&1 # without its files, the history begins here
 has_snapshot() { [[ $(body_of 0 /-/status) == *'"snapshot_slot":'[1-9]* ]]; }
 until_true 30 has_snapshot
 kill_nine 0
+rm "$work/consens-data-${ports[0]}"/history-*
 start 0
 until_true 30 all_ready
-is 'a crash loses the history before the snapshot' '410 410' \
+is 'a node that has lost its files lacks the history before the snapshot' '410 410' \
     "$(code "$(url 0)/app/color?at=$blue") $(code "$(url 0)/app/color?revision=1")"
 like '... so the command also reads from another node' '^0: .*"blue"' "$(outcome on 0 export --at "$blue")"
 like '... as does the confirmation of a rollback' '^0: .*"blue"' "$(outcome on 0 rollback app/ --revision 1 --values)"

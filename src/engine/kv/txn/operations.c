@@ -566,7 +566,6 @@ void operation_apply(struct kv *kv,
                      const struct write_set *writes,
                      uint64_t revision,
                      uint64_t time_ms,
-                     struct cs_buffer *texts,
                      struct key_result *out_result)
 {
     struct change change = {
@@ -575,10 +574,10 @@ void operation_apply(struct kv *kv,
         .revision = revision,
         .time_ms = time_ms,
         .item = items_find(&kv->items, operation->key),
-        .texts = texts,
+        .texts = &kv->scratch->texts,
         .items = &kv->scratch->items,
     };
-    change.items->bytes = 0;
+    change.texts->bytes = change.items->bytes = 0;
     enum cs_status status = FUNCTIONS[operation->number].apply(kv, &change);
     *out_result = item_result(status, change.item);
     out_result->has_value = change.has_value;

@@ -51,16 +51,15 @@ enum kv_reason operation_check(const struct kv *kv,
 
 /*
  * The state advances to `revision` if the operation changes a key. The key of an ADD is the new
- * key's full name. The result's value is appended to `texts`. It and the result's items
- * are valid until the next operation. With `writes`, those of its request, a clear also counts the
- * keys that it takes along with their owners.
+ * key's full name. The result's value and items are valid until the next operation. With
+ * `writes`, those of its request, a clear also counts the keys that it takes along with their
+ * owners.
  */
 void operation_apply(struct kv *kv,
                      const struct operation *operation,
                      const struct write_set *writes,
                      uint64_t revision,
                      uint64_t time_ms,
-                     struct cs_buffer *texts,
                      struct key_result *out_result);
 
 /*

@@ -186,11 +186,8 @@ static void run_step(struct kv *kv,
                      const struct operation *step,
                      const struct write_set *writes)
 {
-    struct scratch *scratch = kv->scratch;
-    scratch->texts.bytes = 0;
     if (op_is_write(step->number)) {
-        operation_apply(kv, step, writes, run->revision, run->time_ms, &scratch->texts,
-                        &run->result);
+        operation_apply(kv, step, writes, run->revision, run->time_ms, &run->result);
     } else {
         reads_run(kv, step, run->time_ms, &run->result);
     }
