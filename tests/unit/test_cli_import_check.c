@@ -81,7 +81,8 @@ static bool draw_export(uint64_t *seed, struct cs_buffer *out, bool loses_lines)
     const uint32_t both_ends = 1U | 1U << (count - 1);
     uint32_t lost = 0;
     while (loses_lines && (lost == 0 || (lost & both_ends) == both_ends)) {
-        lost = draw_below(seed, 1U << count) & draw_below(seed, 1U << count);
+        lost = draw_below(seed, 1U << count);
+        lost &= draw_below(seed, 1U << count);
     }
     for (uint32_t i = 0; i < count; i++) {
         if ((lost >> i & 1) == 0 && i + 1 < count) {

@@ -271,7 +271,7 @@ static void a_declaration_keeps_the_terms_that_it_does_not_name(void **)
 static void
 expect_at(uint32_t seat, struct request request, enum cs_status status, const char *text)
 {
-    request.timeout_ms = 2 * PEER_REPORTS_EVERY_MS; // it may wait for the peers' clocks
+    request.timeout_ms = (uint64_t)2 * PEER_REPORTS_EVERY_MS; // for the peers' clocks
     secure_await(secure_send(seat, request), status, text);
 }
 

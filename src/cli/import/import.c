@@ -164,6 +164,25 @@ static bool lacks_holder(const struct consens_answer *answer)
     return answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE;
 }
 
+/* Counts the answer to one put of the batch. Returns the exit code. */
+static int take_answer(struct import *import,
+                       const struct consens_answer *answer,
+                       const struct batch *batch,
+                       uint32_t index)
+{
+    if (answer->applied == CONSENS_APPLIED_YES) {
+        import->keys++;
+    } else if (answer->code == CONSENS_PRECONDITION_FAILED && answer->item_revision > 0 &&
+               import->remote->flags[OPTION_IF_ABSENT]) {
+        import->kept++;
+    } else if (lacks_holder(answer) || answer->code == CONSENS_LOCKED) {
+        skip(import, batch, index, answer->code == CONSENS_LOCKED);
+    } else {
+        return fail_answer(import, answer, batch, index);
+    }
+    return CLI_OK;
+}
+
 /* Sends the batch as single puts, `at_once` at a time, until one fails. Returns the exit code. */
 static int
 write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
@@ -179,19 +198,9 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
                                       import->client, puts[i]);
         }
         for (uint32_t i = 0; i < count; i++) {
-            const struct consens_answer *answer = consens_future_get(futures[i]);
-            if (answer->applied == CONSENS_APPLIED_YES) {
-                import->keys++;
-            } else if (answer->code == CONSENS_PRECONDITION_FAILED &&
-                       answer->item_revision > 0 &&
-                       import->remote->flags[OPTION_IF_ABSENT]) {
-                import->kept++;
-            } else if (lacks_holder(answer) || answer->code == CONSENS_LOCKED) {
-                skip(import, batch, from + i, answer->code == CONSENS_LOCKED);
-            } else {
-                int put_code = fail_answer(import, answer, batch, from + i);
-                code = code == CLI_OK || put_code == CLI_UNKNOWN ? put_code : code;
-            }
+            const int put_code =
+                take_answer(import, consens_future_get(futures[i]), batch, from + i);
+            code = code == CLI_OK || put_code == CLI_UNKNOWN ? put_code : code;
             consens_future_destroy(&futures[i]);
         }
     }

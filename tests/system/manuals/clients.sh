@@ -6,8 +6,8 @@
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
 root=$(realpath "$here/../..")
-unset CURL_CA_BUNDLE CONSENS_FENCE
 secure_cluster 2
+unset CURL_CA_BUNDLE CONSENS_FENCE
 cd "$work" || exit 1
 ln -s "$consens" consens
 export PATH=$work:$PATH

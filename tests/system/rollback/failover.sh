@@ -10,10 +10,11 @@ at_s=$(($(date +%s) + 2))
 has_passed() { (($(date +%s) > at_s)); }
 until_true 30 has_passed
 put_until 0 app/color red >out
-"$consens" snapshot save backup --endpoints "$(url 0)" >out # after the crash, the history begins here
+"$consens" snapshot save backup --endpoints "$(url 0)" >out # without its files, the history begins here
 has_snapshot() { [[ $(body_of 0 /-/status) == *'"snapshot_slot":'[1-9]* ]]; }
 until_true 30 has_snapshot
 kill_nine 0
+rm "$work/consens-data-${ports[0]}"/history-*
 start 0
 until_true 30 all_ready
 is 'only the first node lacks the revision' '410 200' \

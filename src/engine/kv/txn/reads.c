@@ -98,6 +98,21 @@ static bool is_wanted(const struct item *item, const struct listing *listing)
             view_compare(item_view(item).owner, listing->owner) == 0);
 }
 
+/* True if an earlier operation writes the key. A lock outlasts a clear, so its bytes count. */
+static bool skip_written(struct tally *tally,
+                         const struct operation *list,
+                         const struct item *item,
+                         uint32_t *cursor)
+{
+    if (!write_set_is_before(tally->write_set, list, item_key(item), cursor)) {
+        return false;
+    }
+    if (locks_spare(tally->kv, item)) {
+        tally->bytes += bytes_of(item, !list->listing.keys_only);
+    }
+    return true;
+}
+
 static void count_page(struct tally *tally, const struct operation *list)
 {
     const struct items *items = &tally->kv->items;
@@ -115,14 +130,8 @@ static void count_page(struct tally *tally, const struct operation *list)
     while (item != NULL && range_reaches(range, item_key(item)) && !is_exceeded(tally)) {
         const struct cs_view group = group_of(list, prefix_bytes, item_key(item));
         const struct cs_view entry = group.bytes > 0 ? group : item_key(item);
-        bool is_listed = is_wanted(item, listing);
-        if (is_listed &&
-            write_set_is_before(tally->write_set, list, item_key(item), &cursor)) {
-            is_listed = false;
-            if (locks_spare(tally->kv, item)) { // it outlasts a clear
-                tally->bytes += bytes_of(item, !listing->keys_only);
-            }
-        }
+        const bool is_listed =
+            is_wanted(item, listing) && !skip_written(tally, list, item, &cursor);
         uint64_t visits = 1 + visits_of_long_key(item->key_bytes) +
                           visits_of_long_key(listing->owner.bytes);
         tally->visited += item_is_marked(item) ? 0 : visits;
