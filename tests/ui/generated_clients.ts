@@ -117,13 +117,14 @@ async function lock(client: Client) {
     await client.put({ key: 'guarded', value: 'in time', fence: { key, token: first.token } });
     await expectStored(key, 'first');
     await client.unlock({ key, token: first.token });
-    await waiting;
+    const second = await waiting;
     await assert.rejects(client.put({ key: 'guarded', value: 'late', fence: { key, token: first.token } }),
         { status: 412 });
     await assert.rejects(client.renew({ key, token: first.token }), { status: 412 });
     await assert.rejects(client.unlock({ key, token: first.token }), { status: 412 });
     await expectStored(key, 'second');
     await expectStored('guarded', 'in time');
+    await client.unlock({ key, token: second.token });
 }
 
 async function main() {

@@ -210,6 +210,7 @@ test("login: one of etcd's users has its roles' rights, and its password is neve
     page.once('dialog', (question) => question.accept());
     await page.reload();
     await logInAs('web', password);
+    await edit(page, 'kept'); // the reload has discarded the draft
     await confirm(page, 'Save');
     const headers = { Authorization: `Basic ${Buffer.from(`web:${password}`).toString('base64')}` };
     assert.equal((await node.must('GET', '/web/k', { headers })).text, 'kept');
