@@ -269,7 +269,9 @@ void auditing_judge_turn(struct world *world, const struct node *node)
 void auditing_judge_base(struct world *world, const struct node *node, cs_slot slot)
 {
     const struct queued_line *oldest = find_oldest(&logs[node->index]);
-    if (oldest != NULL && oldest->slot <= slot &&
+    // A log without space waits for no line, and the node counts the lost ones.
+    const bool has_space = !node->log.is_disk_full && !node->log.is_out_of_room;
+    if (oldest != NULL && oldest->slot <= slot && has_space &&
         replica_now_ms(node->replica) < oldest->queued_ms + GRACE_MS) {
         report_fail(world, "U30", node, oldest->slot, NO_BALLOT,
                     "the log drops a slot whose audit line is not written");

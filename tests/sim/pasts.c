@@ -183,8 +183,10 @@ static void judge_records(const struct pasts *pasts,
                             (unsigned long long)got.revision);
             return;
         }
+        // An earlier image of the disk may have a value that was erased or dropped since.
         if (got.revision != noted->revision || got.digest != noted->digest ||
-            (has_value && got.old_digest != noted->old_digest)) {
+            (has_value && noted->old_digest != 0 &&
+             got.old_digest != noted->old_digest)) {
             break;
         }
         out->erased_count += got.erased_slot != 0;

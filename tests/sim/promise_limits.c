@@ -142,8 +142,11 @@ static uint64_t count_open_bytes(const struct world *world,
         const struct command *command = &other->request.command;
         if (op_is_write(command->op.number) && other->sent_us != 0 &&
             (other->ended_us == 0 || other->ended_us >= call->sent_us)) {
-            bytes +=
-                count_asked(command) + (command->once.bytes > 0 ? OVERHEAD_BYTES : 0);
+            bytes += count_asked(command) +
+                     (command->once.bytes > 0 ? OVERHEAD_BYTES : 0) +
+                     (command->op.number == OP_TOKEN_ADD
+                          ? kv_growth(promises->witness, command)
+                          : 0);
         }
     }
     return bytes;

@@ -94,9 +94,10 @@ static void note_command(struct replica *replica, struct slot_run *run)
     } else {
         renewal_results_maybe_send(replica, run);
     }
+    replica->backlog.reported_id = is_own ? run->origin->request_id : 0;
     replica->observer.command_applied(replica->observer.context, run->command,
-                                      &run->response,
-                                      is_own ? run->origin->request_id : 0);
+                                      &run->response, replica->backlog.reported_id);
+    replica->backlog.reported_id = 0;
     replica->backlog.command_index++;
 }
 

@@ -195,6 +195,7 @@ struct backlog {
     bool is_begun;
     bool spans_turns;
     uint32_t command_index; // of the present command, from 0
+    uint64_t reported_id;   // the own request whose result is being reported; 0: none
     uint64_t work_before;   // kv_work() before the present command
     struct slot_run run;
     struct cs_digest digest_before;

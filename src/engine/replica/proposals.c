@@ -46,7 +46,8 @@ void replica_withdraw(struct replica *replica, struct write_item *item)
 
 void replica_end_write(struct replica *replica, struct write_item **item)
 {
-    if ((*item)->state == WRITE_PROPOSED) { // it may still be applied
+    const bool is_applied = (*item)->origin.request_id == replica->backlog.reported_id;
+    if ((*item)->state == WRITE_PROPOSED && !is_applied) { // its growth may still come
         store_shares_release_at(&replica->growth.shares, &(*item)->charge,
                                 replica->view.length);
     }
