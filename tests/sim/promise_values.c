@@ -308,13 +308,20 @@ static bool has_erasure(const struct promises *promises)
     return i < promises->next_call;
 }
 
-/* A snapshot needs space, and can replace only decided slots. */
+/* Without a quorum, a snapshot can replace only decided slots, and a catch-up cannot end. */
+static bool is_settled(const struct node *node)
+{
+    return node->shadow.memory.length == replica_applied(node->replica) &&
+           !replica_is_behind(node->replica) && !replica_is_receiving(node->replica);
+}
+
+/* A snapshot needs space. */
 static bool can_erase(const struct world *world, const struct node *node)
 {
     const bool has_quorum =
         (world->liveness.core_mask >> node->seat & 1) != 0 && !world->atlas.went_beyond;
     return node->is_up && !node->is_paused && !node->log.is_disk_full &&
-           (has_quorum || node->shadow.memory.length == replica_applied(node->replica));
+           (has_quorum || is_settled(node));
 }
 
 bool promise_values_judge_disks(struct world *world)
