@@ -379,6 +379,18 @@ static void reports_that_arrive_late_prolong_no_token(void **)
     expect_at(seat, whoami("web"), CS_TIMED_OUT, "what time");
 }
 
+/* The reports have waited in a socket, but not so long that the bounds disagree. */
+static void a_short_pause_does_not_date_a_token_back(void **)
+{
+    struct majority_clock *clock = &service_of(secure.follower)->callers.clock;
+    const uint64_t now_ms = majority_clock_read(clock).earliest_ms;
+    for (uint32_t peer = 0; peer < 3; peer++) {
+        clock->peers[peer].wall_ms -= MAJORITY_CLOCK_SLACK_MS + 100;
+        clock->peers[peer].delay_ms = MAJORITY_CLOCK_SLACK_MS - 100;
+    }
+    assert_int_equal(majority_clock_read(clock).earliest_ms, now_ms);
+}
+
 /* Its monotonic clock has stood still meanwhile, so the peers' reports seem recent. */
 static void a_machine_that_was_paused_accepts_no_expired_token(void **)
 {
@@ -694,6 +706,7 @@ int main(void)
         TERMS_TEST(a_node_that_has_just_started_waits_for_the_clocks),
         TERMS_TEST(two_clocks_that_disagree_start_no_ttl_but_revoke),
         TERMS_TEST(reports_that_arrive_late_prolong_no_token),
+        TERMS_TEST(a_short_pause_does_not_date_a_token_back),
         TERMS_TEST(a_machine_that_was_paused_accepts_no_expired_token),
         TERMS_TEST(a_node_that_is_cut_off_also_heeds_its_own_clock),
         TERMS_TEST(a_throttle_of_the_parent_holds_for_its_children),

@@ -91,8 +91,9 @@ struct majority_time majority_clock_read(const struct majority_clock *clock)
     }
     const uint64_t first_ms = earliest[count - majority];
     const uint64_t last_ms = latest[majority - 1];
-    // Reports take time to arrive, so the own clock is the more exact one if it agrees.
-    if (agree(own_ms, first_ms) && agree(own_ms, last_ms)) {
+    // Reports take time to arrive, so the own clock is the more exact one if it agrees. After a
+    // pause they have waited, and only the upper bound allows for that.
+    if (agree(own_ms, last_ms) && (agree(own_ms, first_ms) || agree(first_ms, last_ms))) {
         return (struct majority_time){own_ms, own_ms, true};
     }
     // A step of the wall clock looks like a pause of the machine, which stops the monotonic one.
