@@ -13,6 +13,7 @@ imagePullSecrets: []
 
 # A Secret whose key `secret` holds the cluster's secret. If empty, the chart generates one, and
 # keeps it. Tools that only render the chart, such as Argo CD, need an existing one.
+# With an existing one, or with `insecure`, the pods wait for `consens bootstrap` (containers.md).
 existingSecret: ""
 
 # true serves everybody, without encryption and without tokens.
@@ -99,12 +100,6 @@ backup:
   volume: {}
 #    persistentVolumeClaim:
 #      claimName: backups
-
-# An installation founds an empty cluster if it generates the secret, and its pods run within ten
-# minutes. To found one with another secret, or with `insecure`, pass `--set bootstrap=true` to
-# `helm install`. Never keep it in a file: after the loss of all volumes, the next deployment would
-# serve an empty store.
-bootstrap: false
 
 # true accepts volumes that are file copies of the originals.
 adopt: false

@@ -150,6 +150,8 @@ struct paxos_hello_reply {
 struct paxos_form { // FORM, FORM_REPLY and START
     struct paxos_config config;
     uint64_t nonce; // of the process that sent FORM, echoed in FORM_REPLY
+    // Only in FORM, and not for the core. 1: release 0.11.0 would misread the cluster's id (C10).
+    uint32_t has_new_id;
 };
 
 enum paxos_problem { // why a member cannot be relied on to store writes (Z12)

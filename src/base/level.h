@@ -49,6 +49,8 @@ enum {
     LEVEL_WHOLE_ERASE = 8,
     // A declaration revives no expired token, and keeps the terms that it does not name.
     LEVEL_LASTING_TERMS = 8,
+    // etcd's users can be suspended, and the jump of an adoption suspends credentials (U16).
+    LEVEL_SUSPENDED_ACCOUNTS = 8,
 };
 
 // These only serve to read old data: logs and snapshots from below LEVEL_BASE keep their meaning.

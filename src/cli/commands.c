@@ -467,7 +467,7 @@ static const struct cli_command COMMANDS[] = {
       "       consens token root [--config FILE] [--secret FILE]\n",
      .notes =
       "set changes a token, and keeps its secret. rm revokes it and its children on all\n"
-      "nodes, and ends their watches and waits. confirm lets tokens in again that a\n"
+      "nodes, and ends their watches and waits. confirm lets users in again that a\n"
       "restore has suspended. These, add and ls need the secret of --config, a token\n"
       "with --admin, or for the names PARENT/CHILD that parent with --delegate.\n"
       "root prints the root token, and needs no running node. new prints a random\n"

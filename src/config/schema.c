@@ -389,11 +389,6 @@ apply_item(const struct place *place, struct settings *settings, struct error *o
                error_set(out_error, "%s:%u: cluster/max-level" SCHEMA_MAX_LEVEL_REFUSAL,
                          place->file, item->line);
     }
-    if (strcmp(place->pattern, "server/restore") == 0 ||
-        strcmp(place->pattern, "server/recover") == 0) {
-        settings->has_removed_order |= item->value[0] != '\0';
-        return true;
-    }
     if (is_section(place->pattern)) {
         return apply_section(place, settings, out_error);
     }
@@ -515,8 +510,7 @@ void schema_format(const struct schema_key *key,
         break;
     case VALUE_JOIN:
         value.number = settings->is_join ? 1 : 0;
-        (void)snprintf(value.text, sizeof value.text, "%s",
-                       settings->is_join_only ? VALUE_JOIN_ONLY : settings->join_url);
+        (void)snprintf(value.text, sizeof value.text, "%s", settings->join_url);
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:

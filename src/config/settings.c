@@ -219,7 +219,7 @@ static bool
 parse_join_url(const char *text, struct settings *settings, struct error *out_error)
 {
     if (value_join_form(text) == JOIN_FORM_ONLY) {
-        settings->is_join = settings->is_join_only = true;
+        settings->is_join = true; // as 1, but even for a node that is alone
         return true;
     }
     char url[SETTINGS_TEXT_BYTES] = "";
@@ -298,11 +298,8 @@ static bool parse_join(const struct settings_source *source,
     if (from_file[0] != '\0') {
         return parse_join_url(from_file, settings, out_error);
     }
-    if (settings->node_count == 1 && source->nodes != NULL) {
-        settings->is_join = false; // a list of any length goes with the same variables
-        return true;
-    }
-    if (settings->node_count == 1) {
+    // A list of any length goes with the same variables.
+    if (settings->node_count == 1 && source->nodes == NULL) {
         return error_set(
             out_error,
             "%s=%s, but this node is alone and has no cluster to join; pass a member's "
@@ -558,8 +555,7 @@ static bool load_native(const struct settings_source *source,
         return false;
     }
     settings->checks_every_host = settings->secret[0] == '\0' && !settings->is_insecure;
-    settings->awaits_bootstrap =
-        settings->is_join_only || (!settings->checks_every_host && !settings->is_trial);
+    settings->awaits_bootstrap = !settings->checks_every_host && !settings->is_trial;
     return choose_directory(source, settings, out_error);
 }
 

@@ -80,10 +80,8 @@ struct settings {
     bool is_replica;                    // it joins as a member that never votes
     bool is_adopt;                      // the directory is trusted even if it is a copy
     bool adopts_once;          // `consens server`: the flag may be left in a unit (M6)
-    bool is_join_only;         // server/join has the value `only`
     bool is_trial;             // server/trial
-    bool awaits_bootstrap;     // an empty directory founds no cluster by itself (C11)
-    bool has_removed_order;    // server/restore or server/recover, which no longer act
+    bool awaits_bootstrap;     // it has a secret or `insecure`, and is no trial (C11)
     char data[1024];           // server/data, or its default
     char data_directory[4096]; // this node's own
     uint32_t threads;          // server/threads; 0: not set
@@ -187,6 +185,12 @@ static inline enum settings_security settings_security(const struct settings *se
         return SETTINGS_OPEN;
     }
     return settings->is_insecure ? SETTINGS_MIXED : SETTINGS_SECURE;
+}
+
+/* A node that runs as etcd has none, even if its peers share a secret. */
+static inline bool settings_has_root_token(const struct settings *settings)
+{
+    return settings_security(settings) != SETTINGS_OPEN;
 }
 
 /* "interval" or "none"; NULL: sync. */

@@ -338,7 +338,7 @@ void value_format(const struct value_rule *rule,
 }
 
 /*
- * server/join is a boolean, a member's URL, or "only", which forbids founding an empty cluster.
+ * server/join is a boolean, a member's URL, or "only", which means true.
  * This tells them apart without validating the text.
  */
 enum join_form value_join_form(const char *text)

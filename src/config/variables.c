@@ -135,10 +135,6 @@ bool variables_apply(const struct settings_source *source,
             return false;
         }
     }
-    char text[ENVIRONMENT_TEXT_BYTES];
-    settings->has_removed_order |=
-        environment_find(source->variables, "CONSENS_RESTORE", text) != NULL ||
-        environment_find(source->variables, "CONSENS_RECOVER", text) != NULL;
     return source->is_client ||
            (check_max_level(source, out_error) &&
             take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&

@@ -260,7 +260,7 @@ static int serve_once(void *context, struct starting *starting, const char *vers
     etcd_port_fini(&run.etcd_port);
     rest_destroy(&rest);
     int closed = engine_close(&run.engine);
-    // Do not restart if boot_mark_stale() failed: the directory must not be used again.
+    // A node whose disk has failed does not restart.
     code = code == 0 || (code == ENGINE_EXIT_AGAIN && closed != 0) ? closed : code;
     log_line(LOG_LEVEL_INFO, "event=stopped exit=%d",
              code != ENGINE_EXIT_REMOVED ? code : 0);

@@ -21,7 +21,7 @@ enum { ROUNDS = 4 }; // a power loss has many outcomes
 static const struct paxos_id PREDECESSOR = {0x0123456789abcdef, 0xfedcba9876543210};
 static const struct paxos_id INCARNATION = {3, 4};
 static const struct settings SETTINGS = {.data_directory = "data"};
-static const struct restore_order ORDER = {.word = "", .has_jump = true, .jump = 100};
+static const struct beginning_order ORDER = {.word = "", .has_jump = true, .jump = 100};
 
 static struct log_fixture *fixture;
 static struct id_text source;
@@ -55,7 +55,8 @@ static bool write_offline(void)
     struct backup backup = make_backup();
     const struct source_note note = {PREDECESSOR, .backup = source};
     struct error why = {0};
-    restore_prepare(backup.kv, &backup.head, "", ORDER.jump);
+    beginning_prepare(backup.kv, &backup.head, "",
+                      (struct origin_loss){.jump = ORDER.jump});
     int code = restore_write(&fixture->files, &backup, &note, INCARNATION, NULL, &why);
     assert_true(code == 0 || why.text[0] != '\0');
     backup_fini(&backup);
@@ -182,7 +183,8 @@ static void a_restored_cluster_succeeds_that_of_its_backup(void **state)
     for (size_t i = 0; i < sizeof jumps / sizeof *jumps; i++) {
         const struct paxos_id origin = origin_of((struct cs_digest){5, 6}, "", jumps[i]);
         const struct paxos_id id =
-            restore_draw_cluster_id(origin, PREDECESSOR, 1, 1, (struct paxos_id){7, 8});
+            beginning_draw_id(&(struct beginning_source){origin, PREDECESSOR, 0}, 1,
+                              (struct paxos_id){7, 8});
         assert_true(origin_is_successor(id, PREDECESSOR) &&
                     origin_is_restored_cluster(id));
     }

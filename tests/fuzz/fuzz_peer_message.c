@@ -74,7 +74,7 @@ static void check_with_msgpack(struct cs_view array)
     }
     CHECK(elements->ptr[0].via.u64 == WIRE_VERSION);
     uint64_t kind = elements->ptr[1].via.u64;
-    bool is_core = kind == WIRE_CORE_CHANGED || kind == WIRE_CORE_ADOPTED;
+    bool is_core = kind == WIRE_CORE_CHANGED || kind == WIRE_CORE_FLAGGED;
     CHECK((is_core ? WIRE_CORE : kind) == frame.kind);
     if (frame.kind == WIRE_CORE) {
         CHECK(elements->ptr[2].via.u64 == frame.core.type);

@@ -160,6 +160,11 @@ static void trace(void *context, const struct paxos_trace *step)
 
 /* ---- start and end ---- */
 
+static bool start_password(void *, const struct password_job *)
+{
+    return false; // their users have no passwords
+}
+
 static void make_service(struct machine *machine)
 {
     const struct service_settings settings = {
@@ -168,7 +173,8 @@ static void make_service(struct machine *machine)
     };
     const struct service_callbacks callbacks = {.context = machine,
                                                 .respond = answer,
-                                                .send_event = tell};
+                                                .send_event = tell,
+                                                .start_password = start_password};
     machine->service = service_new(machine->replica, &settings, &callbacks);
 }
 
@@ -221,8 +227,9 @@ struct replica_settings machine_draw_settings(struct machine *machine,
     core->seed = random_draw(&machines->random);
     core->fresh_cluster_id = machines_draw_id(machines);
     if (origin_is_one(core->origin)) {
-        core->fresh_cluster_id = origin_draw_cluster_id(
-            core->origin, 0, WALL_US + machines->world->now_us, core->fresh_cluster_id);
+        core->fresh_cluster_id = origin_draw_successor(
+            (struct paxos_id){}, origin_has_chosen_jump(core->origin),
+            WALL_US + machines->world->now_us, core->fresh_cluster_id);
     }
     return settings;
 }

@@ -121,7 +121,7 @@ static void make_settings(struct world *world,
     core->member_index = node->seat;
     core->member_count = swarm->node_count;
     core->incarnation = recovery->incarnation;
-    core->fresh_cluster_id = origin_mark_empty(node_draw_id(node));
+    core->fresh_cluster_id = origin_draw_empty(0, node_draw_id(node));
     core->joins = node->joins;
     core->boot = recovery->boot;
     core->nonce = random_draw(random) | 1;

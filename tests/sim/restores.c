@@ -376,7 +376,8 @@ write_directory(struct restores *self, struct machine *machine, struct source so
     struct snapshot_head head = reader.head;
     snapshot_reader_close(&reader);
     CHECK(kv != NULL);
-    restore_prepare(kv, &head, OPTIONS[source.word].word, OPTIONS[source.word].jump);
+    beginning_prepare(kv, &head, OPTIONS[source.word].word,
+                      (struct origin_loss){.jump = OPTIONS[source.word].jump});
     int code = restore_write(&machine->files, &(struct backup){.kv = kv, .head = head},
                              &(struct source_note){0}, machines_draw_id(&self->machines),
                              NULL, &error);

@@ -20,6 +20,7 @@ enum {
     SITE_WRITES_MAX = 8192,
     SITE_BACKUPS = 2,
     SITE_COMMANDS = 2, // that run at once
+    SITE_CREDENTIALS_MAX = 96,
     SITE_ACTIONS = DO_COMMIT + 1,
 };
 
@@ -27,14 +28,33 @@ struct site_writes {
     bool has[SITE_WRITES_MAX]; // by ticket
 };
 
+struct site_beginning { // what the operator has asked of a cluster that began with data
+    const struct site_cluster *parent; // from which it was recovered or restored
+    uint64_t jump;                     // ORIGIN_JUMP_BY_CLOCK, or the chosen one
+    uint64_t revision;                 // of the parent's data
+    bool loses_writes;                 // as far as the operator can know
+};
+
+struct site_credential {
+    const struct site_cluster *issuer;  // which has acknowledged it; or NULL
+    const struct site_cluster *revoker; // likewise its removal
+    uint64_t issued_us;
+    uint64_t revoked_us;
+};
+
 struct site_cluster {
     struct paxos_id id;
-    const struct site_cluster *parent; // from which it was recovered or restored
-    const struct site_cluster *store;  // the first of those ancestors, or itself
+    struct site_beginning beginning;
+    const struct site_cluster *store; // the first of its ancestors, or itself
+    bool is_unasked;     // it has founded itself, or has taken over from etcd
+    bool has_gone_back;  // to copies of its directories
+    bool may_suspend;    // ... in an adoption that could lose writes
+    uint64_t excused_us; // its revocations until then may be lost without a suspension
     bool is_drill;
     uint32_t founders;  // mask, if an order has founded it
     uint64_t before_us; // it did not exist yet
-    uint64_t floor;     // the highest revision of its store until then
+    uint64_t seen_us;   // it existed
+    uint64_t floor;     // the highest revision that it must not repeat
     uint64_t served_us;
     uint64_t
         owed_us[SITE_WRITES_MAX]; // since when it must have each write; 0: it need not
@@ -48,6 +68,7 @@ struct site_process { // as struct starting
     struct member_layout seating;
     struct start_plan plan; // the last one
     enum start_action next;
+    struct wal_base received;
     bool is_again;   // the next start is a restart within the process
     bool is_pending; // it is taking etcd's files over
     bool is_reseated;
@@ -71,6 +92,10 @@ struct site_server {
     const struct site_cluster
         *left;      // the directory has stopped at a successor of this one
     bool may_found; // unasked, by the settings and the kept files of this run
+    struct site_beginning beginning; // of the cluster that its directory is to begin
+    struct site_beginning planned;   // likewise, if the replacement of its files succeeds
+    uint64_t founded_jump;           // of the order on which it last made an empty Config
+    bool has_founded_unasked;
     bool has_config;
     bool is_copy; // the directory was copied, and has not served since
     bool is_replacing;
@@ -108,6 +133,9 @@ struct site_counts {
     uint64_t repeated;
     uint64_t drills;
     uint64_t undone;
+    uint64_t adoptions;
+    uint64_t late_stops; // at a successor that is no direct one
+    uint64_t suspended;
     uint64_t acknowledged;
     uint64_t by_etcd;
     uint64_t given_up;
@@ -133,10 +161,11 @@ struct site {
     uint32_t write_count;
     uint64_t sent_us[SITE_WRITES_MAX];
     struct site_answer {
-        const struct site_cluster *store;
         uint64_t revision;
         uint64_t at_us;
     } answers[SITE_WRITES_MAX];
+    struct site_credential credentials[SITE_CREDENTIALS_MAX];
+    uint32_t credential_count;
     struct site_writes acknowledged;
     struct site_writes wiped; // the operator has destroyed their last copy
 };
@@ -176,7 +205,22 @@ void site_pass(struct site *site, uint64_t time_us);
 void site_wipe(struct site *site, struct site_server *server);
 void site_restart(struct site *site, struct site_server *server);
 
+void site_stop(struct site *site, struct site_server *server);
+void site_strike(struct site *site, struct site_server *server);
+void site_join(struct site *site, struct site_server *known);
+bool site_do_all_serve(struct site *site);
+
+/* ---- site_copies.c: the operator goes back to file copies of the directories ---- */
+
+/* Of all servers, with --adopt. */
+void site_adopt(struct site *site, struct site_server *any);
+/* Of one server, without it, while the others are down. */
+void site_go_back(struct site *site, struct site_server *server);
+
 /* ---- site_orders.c ---- */
+
+/* Sets --bump-revision, or server/bump-revision, now and then. */
+void site_draw_jump(struct site *site, char *out, size_t bytes);
 
 /* Saves the server's data. NULL: it has none. */
 const struct site_backup *site_save_backup(struct site *site, struct site_server *server);
@@ -184,6 +228,7 @@ const struct site_backup *site_save_backup(struct site *site, struct site_server
 bool site_read_backup(struct site *site,
                       const struct bootstrap_order *order,
                       struct backup *out);
+struct bootstrap_order site_order_founding(struct site *site);
 struct bootstrap_order site_order_restore(struct site *site,
                                           const struct site_backup *backup);
 struct bootstrap_order site_order_recovery(struct site *site,
@@ -231,6 +276,34 @@ void site_watch(void *context, struct machine *machine);
 void site_end_process(struct site_server *server);
 /* `consens recover --force` on a stopped server. False: it has failed, or was interrupted. */
 bool site_force(struct site *site, struct site_server *server);
+
+/* ---- site_precautions.c ---- */
+
+/* Before a restore or a recovery replaces the server's files by this data. */
+void site_plan_beginning(struct site *site,
+                         struct site_server *server,
+                         const struct offline_replay *data,
+                         const char *jump);
+/* The server is the first that has START for this cluster. */
+void site_note_beginning(struct site *site,
+                         const struct site_server *server,
+                         struct site_cluster *cluster);
+/* The cluster's directories are replaced by copies. `jump` is the setting of that name. */
+void site_note_going_back(struct site *site,
+                          struct site_cluster *cluster,
+                          bool is_lone,
+                          const char *jump);
+/* True if both are of one family, and the first has certainly begun later. */
+bool site_is_later(const struct site_cluster *one, const struct site_cluster *other);
+/* Asks the server to add or to remove a token, or a user of etcd's API. */
+void site_change_credential(struct site *site, struct site_server *server);
+void site_note_credential(struct site *site,
+                          const struct site_server *server,
+                          const struct response *reply);
+/* The server has acknowledged a write. */
+void site_judge_precautions(struct site *site,
+                            const struct site_server *server,
+                            const struct response *reply);
 
 /* ---- site_judge.c ---- */
 

@@ -218,7 +218,7 @@ static bool write_state(const struct files *stage, void *context, struct error *
     struct snapshot_head head = {.slot = 1,
                                  .time_ms = ETCD_IMPORT_TIME_MS,
                                  .digest = kv_import_digest(import->kv)};
-    restore_prepare(import->kv, &head, "", 0);
+    beginning_prepare(import->kv, &head, "", (struct origin_loss){.jump = 0});
     head.cluster_id =
         origin_of_takeover(head.revision, import->takeover->data, head.digest);
     struct wal_base base = snapshot_base_of(&head);
@@ -273,15 +273,15 @@ bool site_etcd_compare(struct site *site, struct site_server *server)
     return verdict == VERDICT_AGREES;
 }
 
-void site_etcd_adopt(struct site *site,
+bool site_etcd_adopt(struct site *site,
                      struct site_server *server,
                      struct paxos_id origin)
 {
     const struct takeover *takeover = &site_member_of(site, server)->takeover;
     const struct files *files = &server->machine->files;
-    CHECK(note_write(files, NOTE_IMPORTING,
-                     takeover_rank_format_note(takeover, true).text) == 0);
-    CHECK(restored_change_origin(files, origin, machines_draw_id(&site->machines)) == 0);
+    return note_write(files, NOTE_IMPORTING,
+                      takeover_rank_format_note(takeover, true).text) == 0 &&
+           restored_change_origin(files, origin, machines_draw_id(&site->machines)) == 0;
 }
 
 void site_etcd_finish(void *context, struct machine *machine)

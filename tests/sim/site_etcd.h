@@ -60,7 +60,7 @@ bool site_etcd_choose(struct site *site, struct site_server *server);
 bool site_etcd_import(struct site *site, struct site_server *server);
 /* False: its own data contradicts the snapshot that the replica has fetched. */
 bool site_etcd_compare(struct site *site, struct site_server *server);
-void site_etcd_adopt(struct site *site,
+bool site_etcd_adopt(struct site *site,
                      struct site_server *server,
                      struct paxos_id origin);
 /* The hook `stored` of machines.h: moves etcd's files once START is durable. */

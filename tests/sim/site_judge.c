@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/extremes.h"
+#include "base/text.h"
 #include "engine/paxos/member.h"
 #include "engine/replica/origin.h"
 #include "node/datadir/replace.h"
@@ -18,8 +19,7 @@ enum { KEY_BYTES = 16 };
 #define GAP_US (2500 * MS) // a node that serves acknowledges a write at least this often
 #define HEARD_US                                                                         \
     (5 * SECOND) // nodes that reach each other for this long have heard each other
-#define CALLED_US      (2500 * MS)               // a member calls each second
-#define REVISION_LIMIT UINT64_C(100000000000000) // the first with 15 digits
+#define CALLED_US (2500 * MS) // a member calls each second
 
 static const char *label(const struct site_server *server)
 {
@@ -127,6 +127,7 @@ void site_judge_old_files(struct site *site, struct site_server *server)
 {
     server->incarnation = read_incarnation(site, server);
     server->is_replacing = true;
+    server->planned = (struct site_beginning){};
     server->before = (struct site_writes){0};
     if (!is_readmitted(server)) {
         add_disk(site, server, &server->before);
@@ -142,6 +143,7 @@ void site_judge_new_files(struct site *site, struct site_server *server)
     server->is_replacing = false;
     if (!atlas_same_id(server->incarnation, read_incarnation(site, server))) {
         server->left = NULL;
+        server->beginning = server->planned;
     }
     add_disk(site, server, &after);
     for (uint32_t i = 1; i <= site->write_count; i++) {
@@ -185,34 +187,25 @@ inherit(struct site *site, const struct site_server *server, struct site_cluster
     }
     for (uint32_t i = 1; i <= site->write_count; i++) {
         cluster->owed_us[i] = old.has[i] ? 1 : 0;
-        const struct site_answer *answer = &site->answers[i];
-        if (answer->store == cluster->store && answer->at_us < cluster->before_us) {
-            cluster->floor = larger(cluster->floor, answer->revision);
-        }
     }
 }
 
 static struct site_cluster *
 find_cluster(struct site *site, const struct site_server *server, struct paxos_id id)
 {
-    const struct site_cluster *parent = NULL;
     for (uint32_t i = 0; i < site->cluster_count; i++) {
         if (atlas_same_id(site->clusters[i]->id, id)) {
             return site->clusters[i];
         }
-        parent =
-            origin_is_successor(id, site->clusters[i]->id) ? site->clusters[i] : parent;
     }
     CHECK(site->cluster_count < SITE_CLUSTERS_MAX);
     struct site_cluster *cluster = alloc_zeroed(1, sizeof *cluster);
     site->clusters[site->cluster_count++] = cluster;
     cluster->id = id;
-    cluster->parent = parent;
-    cluster->store = parent != NULL ? parent->store : cluster;
-    cluster->before_us = server->before_us;
+    site_note_beginning(site, server, cluster);
     cluster->is_drill = server == &site->servers[SITE_DRILL];
     site->counts->drills += cluster->is_drill;
-    if (parent != NULL) {
+    if (cluster->beginning.parent != NULL) {
         inherit(site, server, cluster);
     }
     return cluster;
@@ -229,7 +222,8 @@ void site_judge_run(struct site_server *server, const struct paxos_config *confi
         server->process.ordered_until_us = now_us + BOOTSTRAP_ORDER_MS * MS;
     }
     server->has_config = config->member_count > 0;
-    server->may_found = !settings->awaits_bootstrap && !server->has_stage &&
+    server->may_found = !settings->awaits_bootstrap && !settings->is_join &&
+                        !settings->is_adopt && !server->has_stage &&
                         datadir_find_kept(&server->machine->files).text[0] == '\0';
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         server->apart_us[i] = now_us;
@@ -244,11 +238,17 @@ has_order(const struct site *site, const struct site_server *server, uint64_t ki
 }
 
 /* The first founder has just made a Config. */
-static void judge_founding(struct site *site, const struct site_server *server)
+static void judge_founding(struct site *site, struct site_server *server)
 {
     const struct paxos_id origin =
         replica_settings_of(server->machine->replica)->core.origin;
     uint64_t kind = id_is_none(origin) ? BOOTSTRAP_FOUND : BOOTSTRAP_RESTORE;
+    server->has_founded_unasked =
+        !replica_settings_of(server->machine->replica)->core.awaits_order;
+    if (!text_parse_u64(view_of_text(server->process.order.jump),
+                        &server->founded_jump)) {
+        server->founded_jump = ORIGIN_JUMP_BY_CLOCK;
+    }
     if (has_order(site, server, kind)) {
         site->counts->ordered[kind]++;
     } else if (kind == BOOTSTRAP_FOUND ? !server->may_found : site->etcd == NULL) {
@@ -270,6 +270,10 @@ void site_judge_turn(struct site *site, struct site_server *server)
     if (server->cluster != NULL || !server->has_config) {
         server->before_us = site->world->now_us;
     }
+    // The copy of a lone node goes on by itself, and raises its revision (Z8).
+    if (server->cluster != NULL && config->is_adopted != 0) {
+        server->cluster->has_gone_back = true;
+    }
     if (server->cluster != NULL || config->started == 0) {
         return;
     }
@@ -277,12 +281,7 @@ void site_judge_turn(struct site *site, struct site_server *server)
     SITE_TRACE(site, server, "is in cluster %016llx %s",
                (unsigned long long)config->cluster_id.high, report_config(config));
     if (is_founder && site->waits && server->cluster->founders == 0) {
-        server->cluster->founders = (1u << config->member_count) - 1;
-        if (origin_is_restored_cluster(config->cluster_id) &&
-            server->cluster->parent == NULL) {
-            SITE_FAIL(site, "replaced", "the restored cluster of %s is no successor",
-                      label(server));
-        }
+        server->cluster->founders = server->listed;
     }
 }
 
@@ -336,30 +335,19 @@ static void judge_only_cluster(struct site *site, const struct site_cluster *clu
     }
 }
 
-static void judge_revision(struct site *site,
-                           const struct site_server *server,
-                           const struct response *reply)
-{
-    const struct site_cluster *cluster = server->cluster;
-    site->answers[reply->id] =
-        (struct site_answer){cluster->store, reply->revision, site->world->now_us};
-    if (reply->revision <= cluster->floor || reply->revision >= REVISION_LIMIT) {
-        SITE_FAIL(site, "revision", "%s issues %llu, and its store has had %llu",
-                  label(server), (unsigned long long)reply->revision,
-                  (unsigned long long)cluster->floor);
-    }
-}
-
 void site_take_answer(void *context,
                       const struct machine *machine,
                       const struct response *reply)
 {
     struct site *site = context;
     struct site_server *server = site_server_of(site, machine);
-    if (reply->result.status != CS_CREATED) {
+    site_judge_turn(site, server);
+    if (reply->id >= SITE_WRITES_MAX) {
+        site_note_credential(site, server, reply);
+    }
+    if (reply->id >= SITE_WRITES_MAX || reply->result.status != CS_CREATED) {
         return;
     }
-    site_judge_turn(site, server);
     CHECK(server->cluster != NULL);
     TRACE(site->world, NULL, "%s acknowledges k%llu at revision %llu", label(server),
           (unsigned long long)reply->id, (unsigned long long)reply->revision);
@@ -372,7 +360,7 @@ void site_take_answer(void *context,
         judge_state(site, server, site->sent_us[reply->id]);
     }
     server->served_us = server->cluster->owed_us[reply->id] = site->world->now_us;
-    judge_revision(site, server, reply);
+    site_judge_precautions(site, server, reply);
     if (server->cluster->served_us == 0) {
         judge_only_cluster(site, server->cluster);
     }
@@ -425,7 +413,7 @@ static void judge_pair(struct site *site, struct site_server *from, uint32_t ind
         from->alone_us[index] = from->warned_us[index] = now_us;
         return;
     }
-    if (to->cluster->parent == from->cluster && !to->cluster->is_drill &&
+    if (site_is_later(to->cluster, from->cluster) && !to->cluster->is_drill &&
         from->served_us > from->alone_us[index] + HEARD_US) {
         SITE_FAIL(site, "replaced", "%s serves beside its successor %s", label(from),
                   label(to));
@@ -526,7 +514,10 @@ static void judge_stop(struct site *site, const struct site_server *server)
         successor =
             atlas_same_id(site->clusters[i]->id, named) ? site->clusters[i] : successor;
     }
-    if (successor == NULL || successor->parent != server->cluster) {
+    site->counts->late_stops +=
+        successor != NULL && successor->beginning.parent != server->cluster;
+    if (successor == NULL || successor->store != server->cluster->store ||
+        site_is_later(server->cluster, successor)) {
         SITE_FAIL(site, "stopped", "%s leaves a cluster that has no such successor",
                   label(server));
     } else if (successor->is_drill) {

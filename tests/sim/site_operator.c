@@ -66,6 +66,10 @@ static void tick(struct site *site)
             !mask_has(hidden, i) && machine->replica != NULL &&
             machine->paused_until_us <= site->world->now_us) {
             site_write(site, &site->servers[i]);
+            if (site->etcd == NULL && site_is_serving(site, &site->servers[i]) &&
+                chance(site, 250)) {
+                site_change_credential(site, &site->servers[i]);
+            }
         }
     }
     site_run_commands(site);
@@ -85,7 +89,7 @@ void site_pass(struct site *site, uint64_t time_us)
 
 /* ---- the operator's means ---- */
 
-static void stop(struct site *site, struct site_server *server)
+void site_stop(struct site *site, struct site_server *server)
 {
     if (server->machine->replica != NULL) {
         SITE_TRACE(site, server, "%s", "is stopped");
@@ -97,22 +101,23 @@ static void stop(struct site *site, struct site_server *server)
 void site_restart(struct site *site, struct site_server *server)
 {
     const struct settings *settings = &server->settings;
-    stop(site, server);
+    site_stop(site, server);
     site_list_nodes(site, server);
-    SITE_TRACE(site, server, "is started: listed=%x join=%d only=%d rejoin=%d",
-               server->listed, settings->is_join, settings->is_join_only,
-               settings->is_rejoin);
+    SITE_TRACE(site, server, "is started: listed=%x join=%d rejoin=%d adopt=%d jump=%s",
+               server->listed, settings->is_join, settings->is_rejoin, settings->is_adopt,
+               settings->jump);
     machine_stop(server->machine, random_skewed(&site->random, 20 * MS, SECOND));
 }
 
 void site_wipe(struct site *site, struct site_server *server)
 {
-    stop(site, server);
+    site_stop(site, server);
     SITE_TRACE(site, server, "%s", "is wiped");
     site_judge_disks(site, server);
     sim_disk_reset(server->machine->disk, random_draw(&site->random));
     server->lost_us = site->world->now_us;
     server->left = server->cluster = NULL;
+    server->beginning = (struct site_beginning){};
     server->is_replacing = server->is_copy = false;
 }
 
@@ -142,7 +147,7 @@ static void heal(struct site *site, struct site_server *unused)
     }
 }
 
-static void strike(struct site *site, struct site_server *server)
+void site_strike(struct site *site, struct site_server *server)
 {
     uint64_t down_us = draw_pause_us(site);
     uint64_t kind = random_below(&site->random, 4);
@@ -174,7 +179,7 @@ static void lose_all(struct site *site, struct site_server *spared)
     }
 }
 
-static void join(struct site *site, struct site_server *known)
+void site_join(struct site *site, struct site_server *known)
 {
     uint32_t count = mask_count(site_mask_used(site));
     if (count < SITE_NAMES) {
@@ -194,7 +199,7 @@ static void remove_member(struct site *site, struct site_server *server)
                                         .kind = PAXOS_CHANGE_REMOVE};
     const struct site_server *via = draw_server(site);
     if (chance(site, 300)) {
-        stop(site, server);
+        site_stop(site, server);
     }
     SITE_TRACE(site, server, "is removed through %s", via->machine->name);
     for (uint32_t i = 0; i < 10 && site_is_serving(site, via) &&
@@ -211,7 +216,7 @@ static void remove_member(struct site *site, struct site_server *server)
 
 static void move(struct site *site, struct site_server *server)
 {
-    stop(site, server);
+    site_stop(site, server);
     server->machine->address = ++site->address_count;
     server->settings.is_join = true;
     if (chance(site, 400)) {
@@ -232,8 +237,8 @@ static struct bootstrap_order draw_founding(struct site *site)
 {
     const struct site_backup *backup =
         &site->backups[random_below(&site->random, SITE_BACKUPS)];
-    return backup->number != 0 ? site_order_restore(site, backup)
-                               : (struct bootstrap_order){.kind = BOOTSTRAP_FOUND};
+    return backup->number != 0 && chance(site, 800) ? site_order_restore(site, backup)
+                                                    : site_order_founding(site);
 }
 
 /* The command may reach only some nodes, skip its questions, and be interrupted. */
@@ -253,7 +258,7 @@ static void order_blindly(struct site *site, struct site_server *server)
 {
     uint64_t kind = random_between(&site->random, BOOTSTRAP_FOUND, BOOTSTRAP_RECOVER);
     const struct bootstrap_order order =
-        kind == BOOTSTRAP_FOUND ? (struct bootstrap_order){.kind = kind}
+        kind == BOOTSTRAP_FOUND ? site_order_founding(site)
         : kind == BOOTSTRAP_RESTORE
             ? draw_founding(site)
             : site_order_recovery(site, server, site_bit_of(site, draw_server(site)));
@@ -274,7 +279,7 @@ static void calm_down(struct site *site)
     heal(site, NULL);
 }
 
-static bool do_all_serve(struct site *site)
+bool site_do_all_serve(struct site *site)
 {
     uint32_t serving = 0;
     return site_find_winner(site, &serving) != NULL && serving == site_mask_used(site);
@@ -310,7 +315,7 @@ static void order_until_done(struct site *site, const struct bootstrap_order *or
         } else if (kind == 3 && founds) {
             lose_disk(site, server);
         } else {
-            (kind == 4 ? cut_off : strike)(site, server);
+            (kind == 4 ? cut_off : site_strike)(site, server);
         }
     }
     site_pass(site, random_skewed(&site->random, 100 * MS, 8 * SECOND));
@@ -318,10 +323,10 @@ static void order_until_done(struct site *site, const struct bootstrap_order *or
     site->counts->repeated++;
     const struct site_command *command =
         site_command(site, order, site_mask_used(site), FINISH_S * SECOND);
-    for (uint32_t i = 0; i < FINISH_S && !do_all_serve(site); i++) {
+    for (uint32_t i = 0; i < FINISH_S && !site_do_all_serve(site); i++) {
         site_pass(site, SECOND);
     }
-    if (!do_all_serve(site) && !(founds && has_lost_member(site, since_us))) {
+    if (!site_do_all_serve(site) && !(founds && has_lost_member(site, since_us))) {
         SITE_FAIL(site, "unfinished", "the repeated order of kind %d does not finish",
                   (int)command->order.kind);
     }
@@ -332,7 +337,7 @@ static void order_until_done(struct site *site, const struct bootstrap_order *or
 /* All disks are lost, or all but that of a survivor, and one order brings the store back. */
 static void rebuild(struct site *site, struct site_server *survivor)
 {
-    bool recovers = do_all_serve(site) && chance(site, 500);
+    bool recovers = site_do_all_serve(site) && chance(site, 500);
     const struct site_backup *backup =
         chance(site, 700) ? site_save_backup(site, survivor) : NULL;
     const struct bootstrap_order order = recovers ? site_order_recovery(site, survivor, 0)
@@ -365,7 +370,7 @@ static void restore(struct site *site, struct site_server *source)
         if (chance(site, server->settings.is_unlisted ? 300 : 900)) {
             site_wipe(site, server);
         } else if (chance(site, 500)) {
-            stop(site, server);
+            site_stop(site, server);
             continue;
         } else if (server->settings.is_unlisted) {
             continue;
@@ -394,7 +399,7 @@ static uint32_t lose_others(struct site *site, struct site_server *survivor)
         if (fate > 2) {
             lose_disk(site, server);
         } else if (fate > 0) {
-            stop(site, server);
+            site_stop(site, server);
             down |= site_bit_of(site, server);
         }
     }
@@ -406,7 +411,7 @@ static uint32_t lose_others(struct site *site, struct site_server *survivor)
 
 static void force(struct site *site, struct site_server *server)
 {
-    stop(site, server);
+    site_stop(site, server);
     server->lost_us = site->world->now_us;
     do {
         SITE_TRACE(site, server, "%s", "runs recover --force");
@@ -424,7 +429,7 @@ static void recover_by_force(struct site *site, struct site_server *survivor)
 
 static void delete_note(struct site *site, struct site_server *server)
 {
-    stop(site, server);
+    site_stop(site, server);
     SITE_TRACE(site, server, "%s", "loses the note of its successor");
     CHECK(note_remove(&server->machine->files, NOTE_REPLACED) == 0);
     server->left = NULL;
@@ -437,13 +442,13 @@ static void recover_after_outage(struct site *site, struct site_server *survivor
     bool is_mistake = chance(site, 300);
     EACH(server, site)
     {
-        stop(site, server);
+        site_stop(site, server);
     }
     force(site, survivor);
     site_pass(site, 2 * SECOND);
     heal(site, NULL);
     site_pass(site, 4 * SECOND);
-    stop(site, survivor);
+    site_stop(site, survivor);
     EACH(server, site)
     {
         if (is_mistake && server->left != NULL) {
@@ -493,6 +498,8 @@ static void drill(struct site *site, struct site_server *original)
     copy->is_used = copy->is_copy = copy->machine->needs_dialer = true;
     copy->left = original->left;
     copy->listed = original->listed;
+    memcpy(copy->settings.secret, original->settings.secret,
+           sizeof copy->settings.secret);
     memcpy(copy->machine->name, original->machine->name, sizeof copy->machine->name);
     sim_disk_keep_image(original->machine->disk);
     sim_disk_copy_image(copy->machine->disk, original->machine->disk);
@@ -500,7 +507,7 @@ static void drill(struct site *site, struct site_server *original)
     site_list_nodes(site, copy);
     site->is_drill_heard = chance(site, 400);
     if (site->is_drill_heard) { // the others try it while the member is silent (Z9)
-        stop(site, original);
+        site_stop(site, original);
         site_restart(site, copy);
         site_pass(site, random_between(&site->random, 5 * SECOND, 10 * SECOND));
     }
@@ -512,9 +519,39 @@ static void drill(struct site *site, struct site_server *original)
         (void)site_command(site, &order, 1u << SITE_DRILL, 12 * SECOND);
     }
     if (chance(site, 600)) { // the others then look for the copied member
-        (chance(site, 500) ? stop : cut_off)(site, original);
+        (chance(site, 500) ? site_stop : cut_off)(site, original);
         site_pass(site, 15 * SECOND);
     }
+}
+
+/* Each restore has one founder, and the first backup or a later one. Then the others return. */
+static void restore_twice(struct site *site, struct site_server *founder)
+{
+    const struct site_backup *backup = site_save_backup(site, founder);
+    if (backup == NULL || !site->waits || mask_count(site_mask_used(site)) < 3) {
+        return;
+    }
+    site_end_commands(site);
+    EACH(server, site)
+    {
+        site_stop(site, server);
+    }
+    for (uint32_t round = 0; round < 2 && backup != NULL; round++) {
+        const struct bootstrap_order order = site_order_restore(site, backup);
+        site_wipe(site, founder);
+        founder->listed = site_bit_of(site, founder);
+        site_restart(site, founder);
+        (void)site_command(site, &order, founder->listed, 12 * SECOND);
+        if (chance(site, 300)) {
+            site_pass(site, random_between(&site->random, 0, 4 * SECOND));
+            site_strike(site, founder);
+        }
+        site_pass(site, 8 * SECOND);
+        site_end_commands(site);
+        backup = chance(site, 500) ? site_save_backup(site, founder) : backup;
+    }
+    heal(site, NULL);
+    site_pass(site, 8 * SECOND);
 }
 
 static void tidy_up(struct site *site, struct site_server *unused)
@@ -533,19 +570,20 @@ static void act(struct site *site)
 {
     // clang-format off
     static void (*const CHOICES[])(struct site *, struct site_server *) = {
-        heal, heal, heal, heal, site_remedy, site_remedy, tidy_up, cut_off, strike,
-        strike, site_restart, lose_disk, lose_all, join, join, remove_member,
-        remove_member, move, save_backup, restore, restore, recover_by_force,
-        recover_by_force, recover_by_order, recover_by_order, recover_by_order,
-        recover_by_order, rebuild, rebuild, rebuild, order_blindly, order_blindly, drill,
-        drill, recover_after_outage,
+        heal, heal, heal, heal, site_remedy, site_remedy, tidy_up, cut_off, site_strike,
+        site_strike, site_restart, lose_disk, lose_all, site_join, site_join,
+        remove_member, remove_member, move, save_backup, restore, restore,
+        recover_by_force, recover_by_force, recover_by_order, recover_by_order,
+        recover_by_order, recover_by_order, rebuild, rebuild, rebuild, order_blindly,
+        order_blindly, drill, drill, recover_after_outage, site_adopt, site_adopt,
+        site_adopt, site_go_back, site_go_back, restore_twice, restore_twice,
     };
     // clang-format on
     struct site_server *server = draw_server(site);
     CHOICES[random_below(&site->random, sizeof CHOICES / sizeof *CHOICES)](site, server);
     if (chance(site, 200)) {
         site_pass(site, random_skewed(&site->random, 100 * MS, SECOND));
-        strike(site, draw_server(site));
+        site_strike(site, draw_server(site));
     }
     site_pass(site, draw_pause_us(site));
 }
@@ -556,7 +594,7 @@ static void end_seed(struct site *site)
     for (uint32_t round = 0; round < REMEDIES && !site->world->violation.is_found;
          round++) {
         site_pass(site, 10 * SECOND);
-        if (do_all_serve(site)) {
+        if (site_do_all_serve(site)) {
             site_judge_disks(site, NULL);
             return;
         }
@@ -572,15 +610,23 @@ static void end_seed(struct site *site)
 void site_operate(struct site *site)
 {
     site->waits = chance(site, 850);
-    heal(site, NULL);
-    site_pass(site, 2 * SECOND + draw_pause_us(site));
-    if (site->waits) {
-        order_until_done(site, &(struct bootstrap_order){.kind = BOOTSTRAP_FOUND});
-    }
-    bool joins_only = chance(site, 200) && site->servers[0].settings.is_join;
+    const bool joins = site->servers[0].settings.is_join;
+    const bool is_trial = !site->waits && (!joins || chance(site, 600));
     EACH(server, site)
     {
-        server->settings.is_join_only = joins_only;
+        server->settings.is_join = joins && !is_trial;
+        (void)snprintf(server->settings.secret, sizeof server->settings.secret, "%s",
+                       site->waits ? "secret" : "");
+    }
+    heal(site, NULL);
+    site_pass(site, 2 * SECOND + draw_pause_us(site));
+    if (!is_trial) {
+        const struct bootstrap_order order = site_order_founding(site);
+        order_until_done(site, &order);
+    }
+    EACH(server, site)
+    {
+        server->settings.is_join = joins;
     }
     for (uint32_t i = 0; i < ACTIONS && !site->world->violation.is_found; i++) {
         act(site);

@@ -8,6 +8,8 @@
 #include "engine/paxos/member.h"
 #include "node/start/restore.h"
 
+#include <stdio.h>
+
 enum { PARTS_MAX = 8, LOSS_PERMILLE = 100 };
 
 /* ---- backups ---- */
@@ -60,6 +62,20 @@ bool site_read_backup(struct site *site,
 
 /* ---- orders ---- */
 
+void site_draw_jump(struct site *site, char *out, size_t bytes)
+{
+    static const char *const JUMPS[] = {"0", "1000000000", "", "", "", "", "", ""};
+    (void)snprintf(out, bytes, "%s",
+                   JUMPS[random_below(&site->random, sizeof JUMPS / sizeof *JUMPS)]);
+}
+
+struct bootstrap_order site_order_founding(struct site *site)
+{
+    struct bootstrap_order order = {.kind = BOOTSTRAP_FOUND};
+    site_draw_jump(site, order.jump, sizeof order.jump);
+    return order;
+}
+
 struct bootstrap_order site_order_restore(struct site *site,
                                           const struct site_backup *backup)
 {
@@ -67,6 +83,7 @@ struct bootstrap_order site_order_restore(struct site *site,
                                     .bytes = 1 + (site->world->seed + backup->number) %
                                                      PARTS_MAX};
     memcpy(order.source, backup->source.text, sizeof order.source);
+    site_draw_jump(site, order.jump, sizeof order.jump);
     return order;
 }
 
@@ -83,6 +100,7 @@ struct bootstrap_order site_order_recovery(struct site *site,
                       server->machine->name);
         }
     }
+    site_draw_jump(site, order.jump, sizeof order.jump);
     memcpy(order.survivor, survivor->machine->name, sizeof order.survivor);
     memcpy(order.given_up, names.text, strlen(names.text));
     return order;
@@ -159,9 +177,9 @@ struct site_command *site_command(struct site *site,
     struct site_command *command =
         &site->commands[site->commands[1].until_us < site->commands[0].until_us];
     TRACE(site->world, NULL,
-          "* bootstrap to %x for %llu ms: kind=%d from=%.8s%s give-up=%s", targets,
-          (unsigned long long)(time_us / MS), (int)order->kind, order->source,
-          order->survivor, order->given_up);
+          "* bootstrap to %x for %llu ms: kind=%d from=%.8s%s give-up=%s jump=%s",
+          targets, (unsigned long long)(time_us / MS), (int)order->kind, order->source,
+          order->survivor, order->given_up, order->jump);
     *command =
         (struct site_command){*order, targets, .until_us = site->world->now_us + time_us};
     command->order.is_question = true;

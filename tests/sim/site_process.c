@@ -5,6 +5,7 @@
 #include "sim/site.h"
 
 #include "base/check.h"
+#include "base/text.h"
 #include "engine/paxos/member.h"
 #include "node/datadir/notes.h"
 #include "node/datadir/replace.h"
@@ -75,7 +76,7 @@ void site_list_nodes(struct site *site, struct site_server *server)
         settings->node_index = settings->node_count;
         list_node(settings, server->machine);
     }
-    settings->awaits_bootstrap = site->waits || settings->is_join_only;
+    settings->awaits_bootstrap = site->waits;
     settings->own_written = settings->nodes[settings->node_index];
 }
 
@@ -116,8 +117,13 @@ static bool recover(struct site *site,
     struct error why;
     job.chance.incarnation = machines_draw_id(&site->machines);
     job.chance.cluster = machines_draw_id(&site->machines);
-    bool is_done = recover_read(&job, &why) == 0 && survivor.damage.text[0] == '\0' &&
-                   recover_write(&job, &why) == 0;
+    bool is_done = recover_read(&job, &why) == 0 && survivor.damage.text[0] == '\0';
+    if (is_done) {
+        site_plan_beginning(site, server, &survivor,
+                            order != NULL && order->kind != 0 ? order->jump
+                                                              : settings->jump);
+        is_done = recover_write(&job, &why) == 0;
+    }
     kv_destroy(&survivor.kv);
     return is_done;
 }
@@ -139,14 +145,16 @@ static bool restore(struct site *site, struct site_server *server)
 {
     const struct bootstrap_order *order = &server->process.found.peer_facts.order;
     const struct files *files = &server->machine->files;
-    const struct restore_order options =
-        restore_order_of(order, WALL_US + site->world->now_us);
+    const struct beginning_order options =
+        beginning_order_of(order, WALL_US + site->world->now_us);
     struct backup backup = {0};
     struct error why;
     bool is_read = site_read_backup(site, order, &backup);
     for (uint32_t i = 0; i < SITE_WRITES_MAX; i++) {
         server->restored.has[i] = i <= site->write_count && site_has_write(backup.kv, i);
     }
+    site_plan_beginning(site, server, &(struct offline_replay){.head = backup.head},
+                        order->jump);
     facts_of(server)[WAS_FAILURE] |=
         !is_read || restore_replace(&server->process.settings, files, &backup, &options,
                                     machines_draw_id(&site->machines), &why) != 0;
@@ -171,6 +179,15 @@ replace_files(struct site *site, struct site_server *server, enum start_action a
     }
     if (action == DO_RESTORE) {
         return restore(site, server);
+    }
+    if (action == DO_TAKE_SNAPSHOT) {
+        return wal_adopt_base(files, &process->received) == 0;
+    }
+    if (action == DO_TAKE_FETCHED) {
+        return site_etcd_adopt(site, server, process->received.origin);
+    }
+    if (action == DO_MARK_STALE) {
+        return wal_mark_stale(files, machines_draw_id(&site->machines)) == 0;
     }
     if (action == DO_SET_ASIDE) {
         uint64_t survivor = member_name_digest(known->order.survivor);
@@ -197,7 +214,9 @@ static bool enter_stage(struct site_server *server)
 {
     struct site_process *process = &server->process;
     struct files stage;
+    process->next = DO_NOTHING;
     process->staged = process->settings;
+    process->staged.is_adopt = false;
     process->staged.is_join = true;
     process->former = process->found.stored_id;
     server->has_stage = datadir_stage(&server->machine->files, &stage) == 0;
@@ -298,6 +317,17 @@ static bool take_seat(struct site *site,
     return !server->has_exited;
 }
 
+static struct paxos_id draw_id(struct site *site,
+                               const struct site_server *server,
+                               struct paxos_id origin,
+                               uint64_t jump)
+{
+    const struct beginning_source source = {
+        origin, server->process.found.source.predecessor, jump};
+    return beginning_draw_id(&source, WALL_US + site->world->now_us,
+                             machines_draw_id(&site->machines));
+}
+
 /* As create_replica() in node/start/boot.c. */
 static void
 run(struct site *site, struct site_server *server, const struct wal_recovery *recovery)
@@ -312,6 +342,11 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
     struct replica_settings settings = machine_draw_settings(machine, recovery);
     clock_set_wall(machine->machines->world);
     settings.wall_us = clock_read_wall_us; // the clock of recoveries and restores (C10)
+    settings.has_jump =
+        text_parse_u64(view_of_text(process->settings.jump), &settings.jump);
+    settings.has_root_token = settings_has_root_token(&process->settings);
+    settings.core.adopts = recovery->is_adopted;
+    settings.core.fresh_cluster_id = draw_id(site, server, recovery->base.origin, 0);
     settings.address_book = &seating->address_book;
     settings.expects_returning = process->settings.is_rejoin;
     settings.rank =
@@ -343,6 +378,8 @@ static void open_log(struct site *site, struct site_server *server)
     settings.is_alone =
         member_index_count_founders(sources, &settings.member_index) == 1 &&
         !sources->settings->is_join;
+    settings.adopts = sources->settings->is_adopt;
+    settings.adopts_once = true;
     settings.is_restart = facts_of(server)[WAS_RUN];
     if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
         SITE_FAIL(site, "mixed-files", "%s: %s", machine_label(machine),
@@ -422,7 +459,7 @@ static void halt(struct site *site, struct site_server *server, uint32_t reason)
     SITE_TRACE(site, server, "halts: %s", paxos_halt_name(reason));
     end_run(server, rejoins || is_stale || reason == PAXOS_HALT_NEW_INDEX);
     if (is_stale) {
-        CHECK(wal_mark_stale(files, machines_draw_id(&site->machines)) == 0);
+        server->process.next = DO_MARK_STALE;
     } else if (is_removed || is_clone || reason == PAXOS_HALT_CALLED) {
         CHECK(halted_write(files, is_removed ? HALTED_REMOVED "by request" : "halted") ==
               0);
@@ -435,11 +472,15 @@ static void halt(struct site *site, struct site_server *server, uint32_t reason)
 static void found_cluster(struct site *site, struct site_server *server)
 {
     struct replica *replica = server->machine->replica;
-    const struct paxos_id id = restore_draw_cluster_id(
-        replica_settings_of(replica)->core.origin,
-        server->process.found.source.predecessor, kv_revision(replica_state(replica)),
-        WALL_US + site->world->now_us, machines_draw_id(&site->machines));
-    replica_found(replica, id);
+    const struct site_process *process = &server->process;
+    const struct beginning_order order = beginning_order_of(
+        &process->found.peer_facts.order, WALL_US + site->world->now_us);
+    uint64_t jump = 0;
+    struct error why;
+    CHECK(facts_of(server)[DISK_RESTORED] ||
+          beginning_choose_jump(&process->settings, &order, 0, &jump, &why));
+    replica_found(replica,
+                  draw_id(site, server, replica_settings_of(replica)->core.origin, jump));
     site_judge_turn(site, server);
 }
 
@@ -471,17 +512,12 @@ void site_watch(void *context, struct machine *machine)
     site_judge_turn(site, server);
     if (replica_halt(machine->replica) != PAXOS_HALT_NONE) {
         halt(site, server, replica_halt(machine->replica));
-    } else if (pulled.slot != 0 && origin_is_one(pulled.origin)) {
-        bool agrees = site_etcd_compare(site, server);
-        end_run(server, true);
-        if (agrees) {
-            site_etcd_adopt(site, server, pulled.origin);
-        } else {
-            server->process.next = DO_IMPORT;
-        }
     } else if (pulled.slot != 0) {
+        server->process.received = pulled;
+        server->process.next = !origin_is_one(pulled.origin)     ? DO_TAKE_SNAPSHOT
+                               : site_etcd_compare(site, server) ? DO_TAKE_FETCHED
+                                                                 : DO_IMPORT;
         end_run(server, true);
-        CHECK(wal_adopt_base(&machine->files, &pulled) == 0);
     } else if (now_ms >= server->process.watch_ms || !facts_of(server)[SELF_FOLLOWS] ||
                server->has_stage) {
         take_step(site, server, now_ms);

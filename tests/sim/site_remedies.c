@@ -36,7 +36,6 @@ lead_to(struct site *site, struct site_server *server, const struct site_cluster
     }
     server->listed = site_mask_used(site);
     server->settings.is_join = true;
-    server->settings.is_join_only = cluster != NULL;
     site_restart(site, server);
 }
 

@@ -83,6 +83,9 @@ void starts_print_counts(void)
     print_count("world", "requests that meet another order", counts.busy);
     print_count("world", "orders repeated after faults", counts.repeated);
     print_count("world", "notes of a successor deleted", counts.undone);
+    print_count("world", "adoptions", counts.adoptions);
+    print_count("world", "stops at a successor that is no direct one", counts.late_stops);
+    print_count("world", "sightings of a suspended credential", counts.suspended);
     print_count("world", "drills", counts.drills);
     print_count("world", "acknowledged writes", counts.acknowledged);
     print_count("world", "writes that etcd acknowledged", counts.by_etcd);

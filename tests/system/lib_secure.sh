@@ -34,7 +34,8 @@ start() { # node index [OPTION...]
 url() { echo "https://127.0.0.1:${ports[$1]}"; }
 
 # found_all: the first start of all nodes. It founds their cluster, and waits until all are ready.
-found_all() { start_all && bootstrap_cluster --config consens.cfg && until_true 30 all_ready; }
+# With $bump set, its revisions begin there, and not at the clock.
+found_all() { start_all && bootstrap_cluster --config consens.cfg ${bump:+--bump-revision "$bump"} && until_true 30 all_ready; }
 
 # secure_cluster N: initializes and founds a cluster of N nodes.
 secure_cluster() { secure_init "$1" && found_all; }

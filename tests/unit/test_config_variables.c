@@ -335,7 +335,7 @@ static void a_list_of_one_takes_the_variables_of_a_longer_one(void **state)
     (void)state;
     host_name = "kv-0";
     assert_int_equal(LOAD("NODES=kv-0.kv", "INSECURE=1", "JOIN=1"), 0);
-    assert_false(settings.is_join);
+    assert_true(settings.is_join);
 }
 
 static void a_single_node_does_not_depend_on_the_host_name(void **state)
@@ -383,31 +383,13 @@ static void only_an_empty_max_level_is_accepted(void **state)
                    "level.cfg:2: cluster/max-level is no longer supported");
 }
 
-static void a_removed_order_is_only_noted(void **state)
-{
-    (void)state;
-    const struct settings_source file = {.file = "one.cfg"};
-    assert_int_equal(LOAD("RESTORE=", "RECOVER="), 0);
-    assert_false(settings.has_removed_order);
-    assert_int_equal(LOAD("RESTORE=/backup"), 0);
-    assert_true(settings.has_removed_order);
-    assert_int_equal(LOAD("RECOVER=n1:0123"), 0);
-    assert_true(settings.has_removed_order);
-    scratch_write("one.cfg", "server\n    restore = \"\"\n    recover = \"\"\n");
-    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
-    assert_false(settings.has_removed_order);
-    scratch_write("one.cfg", "server\n    restore = backup\n    recover = \"\"\n");
-    assert_int_equal(LOAD_WITH(file, "ETCD="), 0);
-    assert_true(settings.has_removed_order);
-}
-
 static void only_a_loopback_node_or_a_trial_founds_by_itself(void **state)
 {
     (void)state;
     assert_int_equal(LOAD("ETCD="), 0);
     assert_false(settings.awaits_bootstrap);
     assert_int_equal(LOAD("JOIN=only"), 0);
-    assert_true(settings.awaits_bootstrap);
+    assert_true(settings.is_join);
     assert_int_equal(LOAD("INSECURE=1"), 0);
     assert_true(settings.awaits_bootstrap);
     assert_int_equal(LOAD("SECRET=secret"), 0);
@@ -440,7 +422,6 @@ int main(void)
         cmocka_unit_test(a_list_of_one_takes_the_variables_of_a_longer_one),
         cmocka_unit_test(a_single_node_does_not_depend_on_the_host_name),
         cmocka_unit_test(a_command_skips_no_variable_that_may_name_its_cluster),
-        cmocka_unit_test(a_removed_order_is_only_noted),
         cmocka_unit_test(only_a_loopback_node_or_a_trial_founds_by_itself),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

@@ -207,10 +207,10 @@ static void several_passes_find_the_same_rows_as_one(void **state)
 static void enter_cluster(uint64_t jump)
 {
     assert_int_equal(read_file(), 0);
-    restore_prepare(backup.kv, &backup.head, "", jump);
+    beginning_prepare(backup.kv, &backup.head, "", (struct origin_loss){.jump = jump});
     struct paxos_id id =
-        origin_draw_cluster_id(backup.head.cluster_id, kv_revision(backup.kv), NOW_US,
-                               (struct paxos_id){UINT64_MAX, 5});
+        beginning_draw_id(&(struct beginning_source){.origin = backup.head.cluster_id},
+                          NOW_US, (struct paxos_id){UINT64_MAX, 5});
     assert_false(origin_is_one(id));
     assert_int_equal(origin_has_chosen_jump(id), jump != ORIGIN_JUMP_BY_CLOCK);
     origin_enter_cluster(backup.kv, id);
@@ -306,18 +306,21 @@ static void a_restore_needs_a_jump_in_range_or_a_clock_that_is_set(void **state)
 {
     (void)state;
     struct restored restored;
-    struct restore_order order = {.word = "", true, ORIGIN_REVISION_MAX - 11};
+    struct beginning_order order = {.word = "", true, ORIGIN_REVISION_MAX - 11};
     (void)snprintf(settings.data_directory, sizeof settings.data_directory, "plain");
     (void)write_sample(false);
     assert_int_equal(read_file(), 0);
-    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 2);
+    assert_int_equal(
+        restore_directory(&settings, &backup, &order, nullptr, &restored, &error), 2);
     assert_int_equal(access("plain", F_OK), -1);
     order.has_jump = false;
-    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 2);
+    assert_int_equal(
+        restore_directory(&settings, &backup, &order, nullptr, &restored, &error), 2);
     assert_non_null(strstr(error.text, "Set the clock"));
     assert_int_equal(access("plain", F_OK), -1);
     order.wall_us = NOW_US;
-    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 0);
+    assert_int_equal(
+        restore_directory(&settings, &backup, &order, nullptr, &restored, &error), 0);
     assert_int_equal(restored.revision, 12);
 }
 

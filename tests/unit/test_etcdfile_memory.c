@@ -69,12 +69,13 @@ static bool restore(uint64_t keys)
                                        .limit_value_bytes = LIMIT_VALUE_BYTES,
                                        .data_directory = "data"};
     const struct backup_source source = {.path = "etcd.db", .settings = &settings};
-    const struct restore_order order = {.word = "", .has_jump = true};
+    const struct beginning_order order = {.word = "", .has_jump = true};
     struct backup backup;
     struct restored restored;
     struct error error;
     return backup_read(&source, &backup, &error) == 0 &&
-           restore_directory(&settings, &backup, &order, &restored, &error) == 0 &&
+           restore_directory(&settings, &backup, &order, nullptr, &restored, &error) ==
+               0 &&
            restored.keys == keys;
 }
 

@@ -296,6 +296,28 @@ static void each_limit_refuses_and_leaves_a_state_that_loads(void **state)
     assert_int_equal(pg()->role_count, LIMIT_ACCOUNT_ROLES - 1);
 }
 
+static void a_suspension_outlasts_a_save_and_a_change_until_its_confirmation(void **)
+{
+    const struct command put = {.op = {.number = OP_PUT, .key = TEXT("k")}};
+    struct response response;
+    permit(TEXT("x"), PERMISSION_READWRITE, TEXT("k"), TEXT(""));
+    kv_suspend(kv, KV_TOKENS);
+    assert_int_equal(apply_as_pg(put), CS_CREATED);
+    kv_suspend(kv, KV_ALL_CREDENTIALS);
+    must((struct auth_change){AUTH_USER_REVOKE, .user = TEXT("pg"), .role = TEXT("y")});
+    reload();
+    assert_int_equal(apply_as_pg(put), CS_UNAUTHORIZED);
+    kv_apply(kv,
+             &(struct command){.op = {.number = OP_TOKEN_CONFIRM, .key = TEXT("pg")},
+                               .is_root = true},
+             0, &response);
+    assert_int_equal(response.result.status, CS_UPDATED);
+    assert_int_equal(apply_as_pg(put), CS_UPDATED);
+    assert_int_equal(kv_suspended_user_count(kv), 1);
+    kv_confirm_accounts(kv);
+    assert_int_equal(kv_suspended(kv), KV_NO_CREDENTIALS);
+}
+
 static void a_new_cluster_gets_a_new_login_key(void **state)
 {
     (void)state;
@@ -365,6 +387,7 @@ static void members_that_differ_only_in_a_salt_are_equal(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_suspension_outlasts_a_save_and_a_change_until_its_confirmation),
         TEST(the_permissions_of_all_roles_cover_a_range_together),
         TEST(writing_does_not_include_reading),
         TEST(a_write_is_checked_again_before_its_replay),

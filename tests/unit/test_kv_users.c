@@ -510,10 +510,10 @@ static void a_restore_keeps_the_users_and_skips_the_later_ids(void **state)
     struct snapshot_head head = {0};
     uint64_t later = add("eve");
     assert_true(load(view_of_buffer(&backup)));
-    restore_prepare(kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
+    beginning_prepare(kv, &head, "", (struct origin_loss){.jump = ORIGIN_JUMP_BY_CLOCK});
     const uint64_t wall_us = UINT64_C(1800000000) * 1000 * 1000;
-    origin_enter_cluster(kv, origin_draw_cluster_id(head.cluster_id, kv_revision(kv),
-                                                    wall_us, (struct paxos_id){1, 2}));
+    origin_enter_cluster(kv, origin_draw_successor((struct paxos_id){}, false, wall_us,
+                                                   (struct paxos_id){1, 2}));
     assert_int_equal(apply(bob, putting("b")), CS_CREATED);
     assert_true(add("joe") > later);
     buffer_fini(&backup);
@@ -534,7 +534,7 @@ static void a_suspension_is_saved_and_lasts_until_its_confirmation(void **state)
 {
     (void)state;
     const struct cs_digest before = kv_digest(kv);
-    kv_suspend_tokens(kv);
+    kv_suspend(kv, KV_TOKENS);
     assert_int_equal(kv_level(kv), LEVEL_SUSPENDED_TOKENS);
     assert_int_not_equal(kv_digest(kv).low, before.low);
     assert_int_equal(apply(0, confirming("ann")), CS_UPDATED);
@@ -560,7 +560,7 @@ static void a_state_without_tokens_keeps_its_level_and_digest(void **state)
     assert_int_equal(apply(0, removing("ann")), CS_DELETED);
     assert_int_equal(apply(0, removing("bob")), CS_DELETED);
     const struct cs_digest before = kv_digest(kv);
-    kv_suspend_tokens(kv);
+    kv_suspend(kv, KV_TOKENS);
     assert_int_equal(kv_level(kv), LEVEL_USERS);
     assert_int_equal(kv_digest(kv).low, before.low);
 }
@@ -574,7 +574,7 @@ static void only_the_same_token_and_rights_confirm_by_declaration(void **state)
     other_rights.is_admin = true;
     other_token.digests = user_of("eve").digests;
     replacing.replaces = true;
-    kv_suspend_tokens(kv);
+    kv_suspend(kv, KV_TOKENS);
     assert_int_equal(apply(0, adding(other_rights)), CS_PRECONDITION);
     assert_int_equal(apply(0, adding(other_token)), CS_PRECONDITION);
     assert_int_equal(kv_suspended_user_count(kv), 2);
@@ -588,7 +588,7 @@ static void only_the_same_token_and_rights_confirm_by_declaration(void **state)
 static void a_removed_token_is_not_confirmed(void **state)
 {
     (void)state;
-    kv_suspend_tokens(kv);
+    kv_suspend(kv, KV_TOKENS);
     assert_int_equal(apply(0, removing("ann")), CS_DELETED);
     assert_int_equal(kv_suspended_user_count(kv), 1);
     assert_int_equal(apply(0, confirming("ann")), CS_NOT_FOUND);

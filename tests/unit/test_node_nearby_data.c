@@ -78,9 +78,47 @@ static void each_directory_of_etcd_is_recognized(void **state)
     assert_false(nearby_data_is_etcd("missing"));
 }
 
+static bool is_beside(const char *directory, bool is_etcd, const char *words)
+{
+    struct settings settings = {.as_etcd.is_on = is_etcd};
+    struct error why = {};
+    (void)snprintf(settings.data, sizeof settings.data, "%s", directory);
+    (void)snprintf(settings.data_directory, sizeof settings.data_directory, "%s",
+                   directory);
+    (void)snprintf(settings.as_etcd.directory, sizeof settings.as_etcd.directory, "%s",
+                   directory);
+    const bool is_found = nearby_data_find(&settings, &why);
+    assert_non_null(strstr(why.text, words));
+    return is_found;
+}
+
+static void no_node_begins_directly_inside_or_above_data(void **)
+{
+    make_node("nodes/n1", 1);
+    make("etcds/default/member/snap/db");
+    make("reset/member.old/snap/db");
+    make_node("recovered/before-recovery-1", 1);
+    for (int is_etcd = 0; is_etcd < 2; is_etcd++) {
+        assert_true(is_beside("nodes", is_etcd, "above nodes/n1,"));
+        assert_true(is_beside("nodes/.", is_etcd, "above nodes/./n1,"));
+        assert_true(is_beside("nodes/n1/new/", is_etcd, "inside nodes/n1,"));
+        assert_true(is_beside("etcds", is_etcd, "above etcds/default,"));
+        assert_true(is_beside("etcds/default/new", is_etcd, "inside etcds/default,"));
+        assert_false(is_beside("nodes/n2", is_etcd, ""));
+        assert_false(is_beside("etcds/other", is_etcd, ""));
+        assert_false(
+            is_beside("reset", is_etcd, "")); // as etcd's users move its data aside
+    }
+    assert_false(is_beside("recovered", false, ""));
+    assert_true(is_beside("nodes/n1", true, "data of consens server"));
+    assert_true(is_beside("etcds/default/member", true, "folder member"));
+    assert_true(is_beside("etcds/default", false, "holds etcd's data"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_node_begins_directly_inside_or_above_data),
         cmocka_unit_test(each_directory_of_etcd_is_recognized),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

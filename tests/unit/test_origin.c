@@ -2,6 +2,7 @@
  * Where the revisions and session numbers of a cluster that begins with a backup start (C10).
  */
 #include "engine/replica/origin.h"
+#include "unit/support/draw.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -35,7 +36,7 @@ static struct start begin(struct attempt attempt)
     const struct command open = {.op.number = OP_SESSION};
     struct paxos_id origin = origin_of(file, "", ORIGIN_JUMP_BY_CLOCK);
     struct paxos_id id =
-        origin_draw_cluster_id(origin, attempt.revision, attempt.wall_us, random);
+        origin_draw_successor((struct paxos_id){}, false, attempt.wall_us, random);
     struct response response;
     struct kv *kv = kv_new();
     assert_true(origin_is_one(origin));
@@ -127,6 +128,82 @@ static void a_cluster_begins_at_the_next_revision(void **state)
     assert_true(begin(largest).revision < (uint64_t)1 << 53);
 }
 
+static struct paxos_id draw_id(uint64_t *seed)
+{
+    const uint64_t high = draw(seed);
+    return (struct paxos_id){high, draw(seed)};
+}
+
+static struct paxos_id follow(struct paxos_id predecessor, uint64_t wall_us)
+{
+    static uint64_t seed;
+    const struct paxos_id random = draw_id(&seed);
+    return origin_draw_successor(predecessor, draw_below(&seed, 2) == 0, wall_us, random);
+}
+
+static void of_two_clusters_of_a_family_the_later_is_the_successor(void **)
+{
+    enum { COUNT = 60 };
+    struct paxos_id ids[2][COUNT] = {
+        {origin_draw_empty(0, (struct paxos_id){UINT64_MAX, 2})},
+        {follow((struct paxos_id){}, NOW_US)}};
+    uint64_t seed = 1;
+    for (uint32_t i = 1; i < COUNT; i++) {
+        for (size_t family = 0; family < 2; family++) {
+            ids[family][i] =
+                follow(ids[family][draw_below(&seed, i)], NOW_US + i * SECOND_US);
+        }
+    }
+    for (size_t i = 0; i < COUNT; i++) {
+        for (size_t j = 0; j < COUNT; j++) {
+            assert_int_equal(origin_is_successor(ids[0][i], ids[0][j]), i > j);
+            assert_int_equal(origin_is_successor(ids[1][i], ids[1][j]), i > j);
+            assert_false(origin_is_successor(ids[0][i], ids[1][j]));
+            assert_false(origin_is_successor(ids[1][i], ids[0][j]));
+        }
+    }
+}
+
+static void a_successor_follows_its_predecessor_by_any_clock(void **)
+{
+    struct paxos_id id = follow((struct paxos_id){}, NOW_US + YEAR_US);
+    const uint64_t times_us[] = {NOW_US, NOW_US, 0, 0, NOW_US + YEAR_US};
+    for (size_t i = 0; i < sizeof times_us / sizeof *times_us; i++) {
+        const struct paxos_id next = follow(id, times_us[i]);
+        assert_true(origin_is_successor(next, id) && !origin_is_successor(id, next));
+        id = next;
+    }
+}
+
+/* Release 0.11.0 drew these for a restore of `lost` at NOW_US, and for a chosen jump. */
+static void the_ids_of_the_last_release_keep_their_meaning(void **)
+{
+    const struct paxos_id lost = {1, 2};
+    const struct paxos_id ids[] = {{0x010fc9b90aac3825, 0x005d957dad000b4f},
+                                   {0x9e3779b9e03eb75e, 0x6f72696927d4eb4f}};
+    for (size_t i = 0; i < 2; i++) {
+        struct kv *kv = kv_new();
+        origin_enter_cluster(kv, ids[i]);
+        assert_int_equal(kv_revision(kv), i == 0 ? origin_next_revision(0, NOW_US) : 0);
+        kv_destroy(&kv);
+        assert_true(origin_is_restored_cluster(ids[i]) && !origin_has_family(ids[i]));
+        assert_true(origin_is_successor(ids[i], lost));
+        assert_false(origin_is_successor(ids[i], (struct paxos_id){1, 3}));
+        assert_true(origin_is_successor(follow(ids[i], NOW_US), ids[i]));
+    }
+}
+
+static void the_id_of_an_empty_cluster_holds_its_first_revision(void **)
+{
+    uint64_t seed = 2;
+    for (size_t i = 0; i < 100 * sizeof STATES / sizeof *STATES; i++) {
+        const uint64_t first = STATES[i / 100];
+        const struct paxos_id id = origin_draw_empty(first, draw_id(&seed));
+        assert_int_equal(origin_first_revision(id), first);
+        assert_false(origin_is_restored_cluster(id) || origin_has_family(id));
+    }
+}
+
 static void a_clock_before_the_release_is_not_set(void **state)
 {
     (void)state;
@@ -143,6 +220,10 @@ int main(void)
         cmocka_unit_test(the_next_revision_rises_with_the_clock_from_any_state),
         cmocka_unit_test(the_next_revision_has_14_digits_unless_the_state_has_more),
         cmocka_unit_test(a_cluster_begins_at_the_next_revision),
+        cmocka_unit_test(of_two_clusters_of_a_family_the_later_is_the_successor),
+        cmocka_unit_test(a_successor_follows_its_predecessor_by_any_clock),
+        cmocka_unit_test(the_ids_of_the_last_release_keep_their_meaning),
+        cmocka_unit_test(the_id_of_an_empty_cluster_holds_its_first_revision),
         cmocka_unit_test(a_clock_before_the_release_is_not_set),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

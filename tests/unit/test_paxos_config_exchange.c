@@ -219,11 +219,11 @@ static void a_stale_directory_cannot_undo_its_removal(void **state)
     paxos_rig_fini(&rig);
 }
 
-static void a_stale_only_voter_goes_on_alone_unless_it_is_called(void **state)
+static void a_stale_lone_node_goes_on_alone_unless_it_is_called(void **state)
 {
     (void)state;
     struct paxos_rig rig;
-    start_stale(&rig, "vl");
+    start_stale(&rig, "v");
     paxos_rig_wait(&rig, SILENT_MS - 1);
     assert_int_equal(paxos_config_of(rig.core)->is_joining, 1);
     paxos_rig_wait(&rig, 2 * (uint64_t)rig.settings.resend_ms);
@@ -236,8 +236,13 @@ static void a_stale_only_voter_goes_on_alone_unless_it_is_called(void **state)
                      PAXOS_HALT_CALLED);
     paxos_rig_fini(&rig);
 
-    start_stale(&rig, "vl");
+    start_stale(&rig, "v");
     assert_int_equal(hear(&rig, settled(&rig, LATER, "vvv", NEXT + 2)), 0);
+    paxos_rig_wait(&rig, 3 * (uint64_t)SILENT_MS);
+    assert_int_equal(paxos_config_of(rig.core)->is_joining, 1);
+    paxos_rig_fini(&rig);
+
+    start_stale(&rig, "vl"); // the learner may have later writes
     paxos_rig_wait(&rig, 3 * (uint64_t)SILENT_MS);
     assert_int_equal(paxos_config_of(rig.core)->is_joining, 1);
     paxos_rig_fini(&rig);
@@ -349,7 +354,7 @@ int main(void)
         cmocka_unit_test(an_empty_directory_remembers_a_member_that_its_settings_lack),
         cmocka_unit_test(an_empty_directory_turns_to_the_recovery_of_its_cluster),
         cmocka_unit_test(a_stale_directory_cannot_undo_its_removal),
-        cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
+        cmocka_unit_test(a_stale_lone_node_goes_on_alone_unless_it_is_called),
         cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),
         cmocka_unit_test(a_learner_halts_an_emptied_only_voter_but_not_a_copy),
         cmocka_unit_test(a_copy_of_a_single_founder_joins_only_that_founders_cluster),

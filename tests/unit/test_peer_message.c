@@ -287,7 +287,7 @@ static void pack_frame_again(struct cs_buffer *out)
         wire_pack_renewed(out, &frame.renewed);
         return;
     case WIRE_CORE_CHANGED: // these unpack as WIRE_CORE
-    case WIRE_CORE_ADOPTED:
+    case WIRE_CORE_FLAGGED:
         break;
     }
     fail();

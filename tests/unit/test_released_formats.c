@@ -595,7 +595,7 @@ static void write_suspension(void)
     kv_destroy(&samples.kv);
     samples.kv = kv_new();
     add_user("ops", (struct user){.is_admin = true});
-    kv_suspend_tokens(samples.kv);
+    kv_suspend(samples.kv, KV_TOKENS);
     save();
     APPLY("token_confirm", CS_UPDATED,
           .op = {.number = OP_TOKEN_CONFIRM, .key = TEXT(USER_ALL_NAMES)});
@@ -618,6 +618,17 @@ static void write_erasures(void)
     APPLY("whole erase", CS_OK, .op = {.number = OP_ERASE, .key = TEXT("b")},
           .is_root = true);
     APPLY("defragment", CS_OK, .op = {.number = OP_DEFRAGMENT}, .is_root = true);
+    save();
+}
+
+static void write_adoption(void)
+{
+    struct cs_buffer payload = {};
+    change_auth((struct auth_change){AUTH_USER_ADD, .user = TEXT("pg")});
+    jump_pack(&payload, (struct jump){1000, KV_ALL_CREDENTIALS});
+    (void)apply_slot("jump that suspends", view_of_buffer(&payload));
+    buffer_fini(&payload);
+    assert_int_equal(kv_suspended(samples.kv), KV_ALL_CREDENTIALS);
     save();
 }
 
@@ -695,6 +706,7 @@ static int make_samples(void **state)
     write_undos();
     write_locks();
     print_numbers(LEVEL_7_STATUSES, CS_STATUS_COUNT, LEVEL_7_CAUSES, CAUSES);
+    write_adoption();
     kv_destroy(&samples.kv);
     return 0;
 }

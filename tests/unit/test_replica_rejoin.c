@@ -35,8 +35,8 @@ static struct paxos_id id_at(uint32_t seat)
 
 static struct paxos_id restored_id(uint64_t jump)
 {
-    struct paxos_id origin = origin_of((struct cs_digest){.high = 1}, "", jump);
-    return origin_draw_cluster_id(origin, 1, 1, (struct paxos_id){.high = 5, .low = 6});
+    return origin_draw_successor((struct paxos_id){}, jump != ORIGIN_JUMP_BY_CLOCK, 1,
+                                 (struct paxos_id){.high = 5, .low = 6});
 }
 
 static void apply_from(uint32_t seat, struct paxos_id former)

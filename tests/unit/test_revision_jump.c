@@ -152,7 +152,7 @@ static void a_jump_raises_the_level_and_never_lowers_the_revision(void **state)
     struct kv *kv = kv_new();
     struct cs_buffer payload = {0};
     struct slot_run run;
-    jump_pack(&payload, JUMP);
+    jump_pack(&payload, (struct jump){.revision = JUMP});
     slot_begin(&run, kv, &(struct paxos_entry){.type = PAXOS_ENTRY_BATCH},
                view_of_buffer(&payload));
     assert_true(slot_end(&run));

@@ -41,11 +41,11 @@ restore(const char *config, const char *node, const char *data, const char *word
     error = (struct error){0};
     assert_int_equal(settings_load(&source, &settings, error.text, sizeof error.text), 0);
     const struct backup_source file = {.path = BACKUP_NAME, .settings = &settings};
-    const struct restore_order order = {.word = word, .wall_us = NOW_US};
+    const struct beginning_order order = {.word = word, .wall_us = NOW_US};
     struct backup backup;
     int code = backup_read(&file, &backup, &error);
     if (code == 0) {
-        code = restore_directory(&settings, &backup, &order, &seed, &error);
+        code = restore_directory(&settings, &backup, &order, nullptr, &seed, &error);
     }
     backup_fini(&backup);
     return code;

@@ -85,7 +85,7 @@ static void suspend_tokens(void)
 {
     nodes_run(secure.nodes, 200);
     for (uint32_t seat = 0; seat < secure.nodes->count; seat++) {
-        kv_suspend_tokens(secure.nodes->node[seat].replica->kv);
+        kv_suspend(secure.nodes->node[seat].replica->kv, KV_TOKENS);
     }
 }
 
@@ -108,8 +108,7 @@ static void a_suspended_user_learns_only_why_it_is_refused(void **state)
                   USER_SUSPENDED);
     secure_expect(whoami("who", CREDENTIAL_HASH), CS_UNAUTHORIZED, "is unknown");
     secure_expect(secure_request("root", OP_TOKENS, ""), CS_OK, "\"suspended\":true");
-    secure_expect(secure_request("root", OP_STATUS, ""), CS_OK,
-                  "has suspended 2 access tokens");
+    secure_expect(secure_request("root", OP_STATUS, ""), CS_OK, "has suspended 2 users");
 
     const struct caller ops = secure_caller("ops", CREDENTIAL_KEY);
     struct service *service = service_of(secure.leader);

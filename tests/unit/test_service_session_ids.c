@@ -12,7 +12,7 @@ enum { SESSIONS_PER_SLOT = 64 };
 
 static struct paxos_id empty_cluster(uint64_t chance)
 {
-    return origin_mark_empty((struct paxos_id){.high = chance, .low = chance});
+    return origin_draw_empty(0, (struct paxos_id){.high = chance, .low = chance});
 }
 
 static struct nodes *start(struct paxos_id cluster_id)

@@ -159,6 +159,21 @@ static enum cs_status apply_late(const char *name, struct command command)
     return response.result.status;
 }
 
+/* As after an adoption, whose first entry follows the requests that have waited for a leader. */
+static void a_suspension_ends_the_waits_and_the_writes_of_a_token(void **)
+{
+    uint64_t tickets[9];
+    hold_requests(tickets);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        kv_suspend(kv_of(seat), KV_TOKENS);
+    }
+    expect("root", OP_PUT, "other", CS_CREATED);
+    assert_ended(tickets, CS_UNAUTHORIZED);
+    const struct command put = {
+        .op = {.number = OP_PUT, .key = view_of_text("pay/app/k")}};
+    assert_int_equal(apply_late("pay/ci", put), CS_UNAUTHORIZED);
+}
+
 /* ---- expiry ---- */
 
 static void a_parents_expiry_ends_the_waits_of_its_child_on_all_nodes(void **state)
@@ -253,7 +268,7 @@ static void a_declaration_keeps_the_terms_that_it_does_not_name(void **)
     declare("job", "{'replace':true}", CS_OK);
     nodes_run(secure.nodes, 1100);
     for (uint32_t seat = 0; seat < 3; seat++) {
-        kv_suspend_tokens(kv_of(seat));
+        kv_suspend(kv_of(seat), KV_TOKENS);
     }
     declare("job", "{}", CS_UPDATED);
     expect("job", OP_WHOAMI, "", CS_OK);
@@ -507,7 +522,7 @@ static void after_a_restore_a_child_needs_both_confirmations(void **state)
     secure_add("pay/old", "{}");
     nodes_run(secure.nodes, 1100);
     for (uint32_t seat = 0; seat < 3; seat++) {
-        kv_suspend_tokens(kv_of(seat));
+        kv_suspend(kv_of(seat), KV_TOKENS);
     }
     expect("root", OP_TOKEN_CONFIRM, "pay/ci", CS_UPDATED);
     set("root", "pay", "{'quota_bytes':5}", CS_UPDATED);
@@ -706,6 +721,7 @@ int main(void)
         TERMS_TEST(a_node_that_has_just_started_waits_for_the_clocks),
         TERMS_TEST(two_clocks_that_disagree_start_no_ttl_but_revoke),
         TERMS_TEST(reports_that_arrive_late_prolong_no_token),
+        TERMS_TEST(a_suspension_ends_the_waits_and_the_writes_of_a_token),
         TERMS_TEST(a_short_pause_does_not_date_a_token_back),
         TERMS_TEST(a_machine_that_was_paused_accepts_no_expired_token),
         TERMS_TEST(a_node_that_is_cut_off_also_heeds_its_own_clock),

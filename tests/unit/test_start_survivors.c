@@ -1,5 +1,4 @@
 /* The choice of a survivor, and the mark of a recovery (Z13). */
-#include "engine/replica/origin.h"
 #include "node/start/decision/peer_facts.h"
 
 #include <setjmp.h>
@@ -32,19 +31,6 @@ static void survivors_are_compared_by_the_rule_of_the_manual(void **state)
     assert_false(is_newer(0, 0, 0));
 }
 
-static void a_recovered_id_names_its_predecessor_and_keeps_its_revisions(void **state)
-{
-    (void)state;
-    const struct paxos_id lost = {1, 2};
-    const struct paxos_id drawn = {0x123456789abcdef0, 77};
-    const struct paxos_id id = origin_mark_successor(drawn, lost);
-    assert_true(origin_is_successor(id, lost));
-    assert_int_equal(id.low, drawn.low);
-    assert_false(origin_is_successor(drawn, lost));
-    assert_false(origin_is_successor(id, (struct paxos_id){1, 3}));
-    assert_false(origin_is_successor((struct paxos_id){0}, lost));
-}
-
 static void only_a_whole_name_is_given_up(void **state)
 {
     (void)state;
@@ -61,7 +47,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(survivors_are_compared_by_the_rule_of_the_manual),
-        cmocka_unit_test(a_recovered_id_names_its_predecessor_and_keeps_its_revisions),
         cmocka_unit_test(only_a_whole_name_is_given_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

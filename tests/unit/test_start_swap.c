@@ -29,7 +29,8 @@ static uint64_t order_of(const struct wire_rank *rank)
 static struct start_plan
 decide(const struct wire_rank *all, uint32_t own, uint32_t *out_best)
 {
-    struct start start = {.facts = {[FILES_PENDING] = true,
+    struct start start = {.facts = {[SET_ETCD] = true,
+                                    [FILES_PENDING] = true,
                                     [DISK_RESTORED] = true,
                                     [TAKEOVER_IMPORTED] = true}};
     *out_best = takeover_facts_compare(all, COUNT, (1u << COUNT) - 1, own, start.facts);

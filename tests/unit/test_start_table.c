@@ -54,6 +54,9 @@ static void add_consequences(void)
     is[FILES_ETCD] |= is[FILES_SNAP];
     is[PEERS_QUORUM] |= is[PEERS_LEADER];
     is[PEERS_SUCCESSOR] |= is[PEERS_REPLACED];
+    for (size_t fact = SET_FORCE; fact < WAS_RUN; fact++) {
+        is[SET_ETCD] |= is[fact];
+    }
 }
 
 /* `check` returns true if the plan was of the kind that it judges. That must happen. */
@@ -71,6 +74,7 @@ enumerate(enum start_phase phase, bool (*check)(void), const int *facts, size_t 
         for (size_t i = 0; i < count; i++) {
             is[facts[i]] = (input >> i & 1) != 0;
         }
+        is[SET_ETCD] |= phase == START_AS_ETCD || phase == START_READ;
         add_consequences();
         decide(phase);
         has_judged |= check();
@@ -94,8 +98,7 @@ static bool check_founding(void)
         assert_false(is[SELF_NO_CLOCK] || is[DISK_SUCCESSOR]);
         return false;
     }
-    assert_false(is[SET_WAITS] || is[SET_REMOVED] || is[SET_ADOPT] || is[DISK_KEPT]);
-    assert_false(is[FILES_IN_ETCD] && !is[SELF_JOINED]);
+    assert_false(is[SET_WAITS] || is[SET_ADOPT] || is[DISK_KEPT]);
     assert_false(is[PORT_DIALED] || (is[SELF_ALONE] && is[WAS_STAGED]));
     assert_true(!is[SELF_ALONE] || is[PORT_ASKED] || is[WAS_RUN]);
     return true;
@@ -103,9 +106,8 @@ static bool check_founding(void)
 
 static bool check_new_directory(void)
 {
-    bool is_new =
-        plan.action != DO_REFUSE && !is[DISK_NODE] && !is[SET_URL] && !is[WAS_STAGED];
-    assert_false(is_new && (is[FILES_IN_ETCD] || is[FILES_RENAMED]));
+    bool is_new = plan.action != DO_REFUSE && !is[WAS_STAGED];
+    assert_false(is_new && is[FILES_NEARBY]);
     return is_new;
 }
 
@@ -116,9 +118,8 @@ static bool check_as_etcd(void)
     if (action == DO_LIST && !is[DISK_RESTORED]) {
         assert_false(has_own || is[DISK_IMPORTING] || is[FILES_ETCD] ||
                      is[FILES_WAL_DIR]);
-        assert_false(is[FILES_NESTED] ||
-                     (!is[SET_JOIN] &&
-                      (is[FILES_MOVED] || is[FILES_IN_MEMBER] || is[FILES_IN_NATIVE])));
+        assert_false(is[FILES_NESTED] || is[FILES_NEARBY] ||
+                     (!is[SET_JOIN] && is[FILES_MOVED]));
     }
     // An import drops the node's files. With the note they have never voted (C13).
     assert_true(action != DO_TAKE_ALONE ||
@@ -139,12 +140,11 @@ static void no_store_begins_unasked_over_data_or_on_a_node_that_waits(void **sta
     (void)state;
     EACH(START_AS_ETCD, check_as_etcd, SET_JOIN, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
          DISK_IMPORTING, FILES_SNAP, FILES_ETCD, FILES_WAL_DIR, FILES_MOVED, FILES_NESTED,
-         FILES_IN_NATIVE);
-    EACH(START_LOOKED, check_new_directory, DISK_NODE, SET_URL, FILES_IN_ETCD,
-         FILES_RENAMED);
+         FILES_NEARBY);
+    EACH(START_LOOKED, check_new_directory, DISK_NODE, SET_URL, FILES_NEARBY);
     EACH(START_PLACED, check_founding, DISK_CONFIG, DISK_RESTORED, DISK_ORDERED,
-         DISK_KEPT, SET_WAITS, SET_REMOVED, SET_ADOPT, SELF_NO_CLOCK, FILES_IN_ETCD,
-         SELF_JOINED, SELF_ALONE, PORT_ASKED, PORT_DIALED, WAS_RUN, WAS_STAGED);
+         DISK_KEPT, SET_WAITS, SET_ADOPT, SELF_NO_CLOCK, SELF_ALONE, PORT_ASKED,
+         PORT_DIALED, WAS_RUN, WAS_STAGED);
 }
 
 static bool check_order(void)
@@ -186,21 +186,13 @@ static bool check_waiting(void)
     bool waits = is[SELF_WAITS] && !is[ORDER_FOUNDS] && !is[DISK_CONFIG] &&
                  !is[DISK_RESTORED] && !is[SELF_LEARNER];
     assert_false(waits && plan.warnings[WARNING_OF_BOOTSTRAP] == WHY_NONE);
-    assert_false(is[SET_REMOVED] && plan.warnings[WARNING_OF_RECOVER] == WHY_NONE);
     return waits;
 }
 
-static bool check_member(void)
-{
-    assert_false(is[DISK_CONFIG] && plan.reason == WHY_REMOVED_SETTING);
-    return is[DISK_CONFIG] && is[SET_REMOVED];
-}
-
-static void a_node_says_that_it_waits_and_a_removed_setting_stops_no_member(void **state)
+static void a_node_says_that_it_waits(void **state)
 {
     (void)state;
-    EACH(START_RUNNING, check_waiting, SELF_WAITS, SET_REMOVED, SET_ADOPT, DISK_KEPT);
-    EACH(START_PLACED, check_member, DISK_CONFIG, SET_REMOVED);
+    EACH(START_RUNNING, check_waiting, SELF_WAITS, SET_ADOPT, DISK_KEPT);
 }
 
 /* ---- dropping files ---- */
@@ -240,7 +232,8 @@ static void only_files_that_never_voted_are_dropped(void **state)
 
 static bool check_abandoned(void)
 {
-    bool is_copy = is[DISK_ORDERED] && !is[DISK_CONFIG] && !is[ORDER_STAGED];
+    bool is_copy =
+        is[DISK_ORDERED] && !is[DISK_CONFIG] && !is[ORDER_STAGED] && !is[SET_ETCD];
     assert_true(!is_copy || plan.action == DO_DISCARD);
     return is_copy;
 }
@@ -384,12 +377,7 @@ static const struct remedy {
     [WHY_PARTIAL_LOG] = {"{failure}", {-FILES_PARTIAL, -RANKS_PARTIAL}},
     [WHY_CORRUPT] = {"alarm disarm", {-FILES_ALARM, -FILES_CORRUPT}},
     [WHY_FORCE_CORRUPT] = {"alarm disarm", {-FILES_ALARM, -FILES_CORRUPT}},
-    [WHY_IN_MEMBER] = {"the directory above", {-FILES_IN_MEMBER}},
-    [WHY_IN_NATIVE] = {"another data-dir", {-FILES_IN_NATIVE}},
-    [WHY_IN_ETCD] = {"another directory", {-FILES_IN_ETCD}},
-    [WHY_RENAMED] = {"give this node that name", {DISK_NODE}},
-    [WHY_ELSEWHERE] = {"{detail}", {-FILES_ELSEWHERE}},
-    [WHY_AROUND] = {"a directory of its own", {-FILES_AROUND}},
+    [WHY_NEARBY] = {"{detail}", {-FILES_NEARBY}},
     [WHY_REJOIN_UNREADABLE] = {"Move it aside", {-DISK_NODE}},
     [WHY_REMOVED] = {"{detail}", {-DISK_NODE}},
     [WHY_HALTED] = {"remove {directory}/halted", {-DISK_HALTED}},
@@ -402,7 +390,6 @@ static const struct remedy {
     [WHY_REJOIN_ALONE] = {"List the members", {-SELF_ALONE}},
     [WHY_EXISTING_ALONE] = {"set the state to new", {-SET_JOIN}},
     [WHY_NO_CLOCK] = {"Set the clock", {-SELF_NO_CLOCK}},
-    [WHY_REMOVED_SETTING] = {"Remove them", {-SET_REMOVED}},
     [WHY_REPLACED] = {"move {directory} aside, and {join}", {-DISK_NODE}},
 };
 
@@ -413,7 +400,7 @@ static void follow(const struct remedy *remedy)
         int change = remedy->changes[i];
         is[change < 0 ? -change : change] = change > 0;
         if (change == -DISK_NODE) {
-            memset(is + DISK_NODE, 0, FILES_IN_ETCD - DISK_NODE);
+            memset(is + DISK_NODE, 0, FILES_NEARBY - DISK_NODE);
         }
     }
 }
@@ -436,8 +423,7 @@ static bool check_remedies(void)
             assert_non_null(strstr(text.text, REMEDIES[reason].words));
             // Only settings of `consens server` lead to its flags.
             assert_true(strstr(text.text, "--") == NULL || is[SET_URL] ||
-                        is[SET_REJOIN] || is[WAS_STAGED] || is[FILES_IN_ETCD] ||
-                        is[SET_REMOVED] || is[FILES_AROUND]);
+                        is[SET_REJOIN] || is[WAS_STAGED]);
         }
         follow(&REMEDIES[reason]);
         decide(refusing_phase);
@@ -472,7 +458,7 @@ int main(void)
         cmocka_unit_test(a_takeover_spreads_no_doubtful_or_incomplete_state),
         cmocka_unit_test(each_refusal_names_a_remedy_that_ends_it),
         cmocka_unit_test(a_running_node_founds_only_what_an_order_names),
-        cmocka_unit_test(a_node_says_that_it_waits_and_a_removed_setting_stops_no_member),
+        cmocka_unit_test(a_node_says_that_it_waits),
         cmocka_unit_test(a_staged_backup_ends_with_its_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 {{- /*
 The installation that generates the secret founds the cluster, because no client can know that one yet.
-Any other needs `--set bootstrap=true`: it may follow the loss of the volumes.
+Any other may follow the loss of the volumes, so its pods wait for `consens bootstrap`. No value gives
+that order, because values are kept and used again.
 
 The job is no hook, because `--wait` waits for ready pods before it runs hooks. But a rollback to this
 revision makes the job again. So its argument comes from a ConfigMap, which one hook fills before the
@@ -22,7 +23,7 @@ data:
 
 {{- $name := include "consens.name" . -}}
 {{- $is_new := not (or .Values.insecure .Values.existingSecret (lookup "v1" "Secret" .Release.Namespace $name)) -}}
-{{- if and .Release.IsInstall (or $is_new .Values.bootstrap) }}
+{{- if and .Release.IsInstall $is_new }}
 {{ include "consens.order" (dict "root" . "events" "pre-install" "weight" 0 "argument" "--wait=10m") }}
 ---
 {{ include "consens.order" (dict "root" . "events" "post-install" "weight" 1 "argument" "--help") }}

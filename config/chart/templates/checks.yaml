@@ -7,6 +7,9 @@
 {{- if and (or .Values.restore .Values.recover) (not (dig "status" "readyReplicas" 0 $running)) -}}
 {{- fail "remove the values restore and recover, and run `consens bootstrap --from` or `--from-node` in a pod; see \"Restore and recover\" in containers.md" -}}
 {{- end -}}
+{{- if and .Values.bootstrap .Release.IsInstall -}}
+{{- fail (printf "remove the value bootstrap. If the pods then wait, and no cluster was lost, run `kubectl exec %s-0 -- consens bootstrap`; see \"When the pods wait\" in containers.md" (include "consens.name" .)) -}}
+{{- end -}}
 {{- if and .Values.insecure (or .Values.existingSecret .Values.tokens) -}}
 {{- fail "insecure serves everybody, so existingSecret and tokens would protect nothing; remove them, or remove insecure" -}}
 {{- end -}}

@@ -48,10 +48,12 @@ struct given {
 
 struct bootstrap {
     struct founders founders;
-    bool has_acted;      // it has given an order that can change a node
-    bool is_quorum_real; // one that is reported now has outlasted QUORUM_MS
-    bool has_heard_all;  // or has waited SILENT_MS for the rest
-    char *advice;        // is printed after a restore; or NULL
+    bool has_acted;       // it has given an order that can change a node
+    bool is_quorum_real;  // one that is reported now has outlasted QUORUM_MS
+    bool has_heard_all;   // or has waited SILENT_MS for the rest
+    uint64_t state_bytes; // of the backup
+    // One of these is printed after a restore, by the credentials that the nodes have suspended.
+    char *advice[KV_ALL_CREDENTIALS + 1];
 };
 
 /* ---- the backup ---- */
@@ -75,6 +77,20 @@ static int copy_stream(int stream)
     return handle;
 }
 
+static char *write_advice(const struct backup *backup, enum kv_credentials suspended)
+{
+    char *text = nullptr;
+    size_t bytes = 0;
+    FILE *advice = open_memstream(&text, &bytes);
+    CHECK(advice != NULL);
+    restored_users_print(backup->kv, suspended, advice);
+    if (backup->survey != NULL) {
+        etcd_info_print_omissions(backup->survey, advice);
+    }
+    (void)fclose(advice);
+    return text;
+}
+
 /* The nodes have limits of their own, and check the file again. */
 static int check_backup(const char *path, struct bootstrap *job, struct error *out_error)
 {
@@ -91,14 +107,10 @@ static int check_backup(const char *path, struct bootstrap *job, struct error *o
     progress_bar_clear(&progress);
     if (code == CLI_OK) {
         memcpy(order->source, restore_source_of(&backup).text, sizeof order->source);
-        size_t bytes = 0;
-        FILE *advice = open_memstream(&job->advice, &bytes);
-        CHECK(advice != NULL);
-        restored_users_print(backup.kv, advice);
-        if (backup.survey != NULL) {
-            etcd_info_print_omissions(backup.survey, advice);
+        job->state_bytes = restore_bytes_of(&backup);
+        for (size_t i = 0; i <= KV_ALL_CREDENTIALS; i++) {
+            job->advice[i] = write_advice(&backup, (enum kv_credentials)i);
         }
-        (void)fclose(advice);
     } else if (backup.survey != NULL) {
         etcd_info_print_misfits(backup.survey, stderr);
     }
@@ -237,6 +249,22 @@ static int check_lists(struct founders *founders, struct error *out)
     return CLI_CONTINUE;
 }
 
+/* Before the upload, which may take minutes. A node of release 0.11.0 reports no limit. */
+static int check_limits(struct bootstrap *job, struct error *out)
+{
+    FOUNDERS_FOREACH(node, &job->founders)
+    {
+        const struct bootstrap_report *report = &node->report;
+        const struct state_limit limit = {.bytes_max = report->state_bytes_max,
+                                          .is_for_disk = report->is_limit_of_disk};
+        if (report->is_founder && limit.bytes_max != 0 &&
+            !restore_check_size(job->state_bytes, report->name, limit, out)) {
+            return CLI_CONFLICT;
+        }
+    }
+    return CLI_CONTINUE;
+}
+
 static int judge_founding(struct bootstrap *job, struct error *out)
 {
     struct founders *founders = &job->founders;
@@ -252,6 +280,7 @@ static int judge_founding(struct bootstrap *job, struct error *out)
         return CLI_CONTINUE;
     }
     int code = check_lists(founders, out);
+    code = code == CLI_CONTINUE ? check_limits(job, out) : code;
     if (code == CLI_CONTINUE) {
         founders_give_order(founders);
     }
@@ -270,6 +299,29 @@ static const struct founder *find_quorum(struct founders *founders,
         }
     }
     return NULL;
+}
+
+/* A misspelt name would give up nobody, and the recovery would wait for the node that was meant. */
+static bool check_given_up(const char *names,
+                           const struct bootstrap_report *survivor,
+                           struct error *out)
+{
+    for (const char *at = names; *at != '\0'; at += *at == ',') {
+        char name[BOOTSTRAP_NAMES_BYTES];
+        const int bytes = (int)strcspn(at, ",");
+        (void)snprintf(name, sizeof name, "%.*s", bytes, at);
+        at += bytes;
+        if (!bootstrap_lists(survivor->founders, name) &&
+            !bootstrap_lists(survivor->later, name)) {
+            return error_set(
+                out,
+                "--give-up names \"%s\", but %s knows only the nodes %s%s%s. "
+                "Nothing was changed",
+                name, survivor->name, survivor->founders,
+                survivor->later[0] != '\0' ? "," : "", survivor->later);
+        }
+    }
+    return true;
 }
 
 static int
@@ -328,6 +380,12 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
                         "where to look for its data; or name another node",
                         name);
         return CLI_CONFLICT;
+    }
+    // A recovered cluster has forgotten the members that it gave up.
+    if (founders->order.is_question &&
+        !(survivor->report.is_recovered && survivor->report.has_quorum) &&
+        !check_given_up(founders->order.given_up, &survivor->report, out)) {
+        return CLI_USAGE;
     }
     return judge_survivor(job, survivor, out);
 }
@@ -451,9 +509,12 @@ static void print_result(struct bootstrap *job)
 {
     const struct bootstrap_order *order = &job->founders.order;
     const char *cluster = "";
+    uint64_t suspended = KV_NO_CREDENTIALS;
     FOUNDERS_FOREACH(node, &job->founders)
     {
         cluster = has_cluster(node) ? node->report.cluster : cluster;
+        suspended =
+            larger(suspended, smaller(node->report.suspended, KV_ALL_CREDENTIALS));
     }
     if (order->kind == BOOTSTRAP_FOUND) {
         terminal_say(stdout,
@@ -466,6 +527,9 @@ static void print_result(struct bootstrap *job)
                      "Recovered the cluster from %s, as %s. "
                      "Writes that only the lost nodes had are lost\n",
                      order->survivor, cluster);
+        if (suspended != KV_NO_CREDENTIALS) {
+            terminal_say(stdout, RESTORED_USERS_SUSPENDED);
+        }
     } else if (order->kind == BOOTSTRAP_RECOVER) {
         terminal_say(stdout,
                      "The cluster %s was recovered from %s earlier, and has a quorum. "
@@ -473,7 +537,7 @@ static void print_result(struct bootstrap *job)
                      cluster, order->survivor);
     } else if (job->has_acted) {
         terminal_say(stdout, "Restored the backup as the cluster %s\n", cluster);
-        (void)fputs(job->advice, stdout);
+        (void)fputs(job->advice[suspended], stdout);
     } else {
         terminal_say(
             stdout,
@@ -498,14 +562,7 @@ static bool copy_option(const char *name,
 /* NULL if the options fit together. */
 static const char *find_mistake(const struct given *given)
 {
-    char text[ENVIRONMENT_TEXT_BYTES];
     uint64_t jump = 0;
-    const bool has_source = given->backup != NULL || given->survivor != NULL;
-    if (!has_source && (environment_read("CONSENS_RESTORE", text) != NULL ||
-                        environment_read("CONSENS_RECOVER", text) != NULL)) {
-        return "CONSENS_RESTORE and CONSENS_RECOVER no longer act. "
-               "Give --from or --from-node, or unset them to found an empty cluster";
-    }
     if (given->backup != NULL && given->survivor != NULL) {
         return "give either --from or --from-node";
     }
@@ -517,9 +574,6 @@ static const char *find_mistake(const struct given *given)
     }
     if (given->accepts_database && given->backup == NULL) {
         return "--skip-hash-check needs --from";
-    }
-    if (given->jump != NULL && !has_source) {
-        return "--bump-revision needs --from or --from-node";
     }
     return given->jump != NULL && !text_parse_u64(view_of_text(given->jump), &jump)
                ? "--bump-revision takes a whole number"
@@ -598,7 +652,9 @@ int cli_run_bootstrap(int argc, char **argv)
         (void)console_fail(argv[0], code, &error);
     }
     founders_close(&job->founders);
-    free(job->advice);
+    for (size_t i = 0; i <= KV_ALL_CREDENTIALS; i++) {
+        free(job->advice[i]);
+    }
     free(job);
     return code;
 }

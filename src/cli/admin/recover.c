@@ -9,6 +9,7 @@
 #include "cli/admin/founders.h"
 #include "cli/admin/offline.h"
 #include "cli/admin/recover_newest.h"
+#include "cli/admin/restored_users.h"
 #include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
 #include "cli/console.h"
@@ -366,6 +367,9 @@ static bool print_forced(const struct recovery *recovery, const char *kept_name)
         (unsigned long long)recovery->replay.head.revision,
         (unsigned long long)kv_item_count(recovery->replay.kv), settings->data_directory,
         kept, describe_loss(recovery).text, next);
+    if (kv_suspended(recovery->replay.kv) != KV_NO_CREDENTIALS) {
+        terminal_say(stdout, "\n" RESTORED_USERS_SUSPENDED);
+    }
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 

@@ -215,7 +215,7 @@ static int verify_etcd_file(const struct given *given, const char *path)
 /* ---- restore ---- */
 
 /* The upper bound depends on the backup, so the restore checks it. */
-static bool read_jump(const char *text, struct restore_order *order)
+static bool read_jump(const char *text, struct beginning_order *order)
 {
     order->has_jump = text != NULL;
     if (order->has_jump && !text_parse_u64(view_of_text(text), &order->jump)) {
@@ -265,9 +265,7 @@ static int restore_file(const struct given *given, const char *path)
     struct backup backup = {0};
     struct restored seed = {0};
     struct progress_bar progress = progress_bar_of_stderr();
-    struct restore_order order = {.word = given->word,
-                                  .wall_us = clock_wall_us(),
-                                  .progress = &progress};
+    struct beginning_order order = {.word = given->word, .wall_us = clock_wall_us()};
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .accepts_database = given->accepts_database,
@@ -281,12 +279,12 @@ static int restore_file(const struct given *given, const char *path)
     }
 
     if (code == 0) {
-        code = restore_directory(&settings, &backup, &order, &seed, &error);
+        code = restore_directory(&settings, &backup, &order, &progress, &seed, &error);
     }
     progress_bar_clear(&progress);
     if (code == 0) {
         print_restored(&settings, &seed);
-        restored_users_print(backup.kv, stdout);
+        restored_users_print(backup.kv, kv_suspended(backup.kv), stdout);
     }
     if (backup.survey != NULL && code == 0) {
         etcd_info_print_omissions(backup.survey, stdout);

@@ -109,12 +109,36 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
     kv->erased_slot = kv->erased_mark = kv->old_erased_slot = 0; // it has a new log
 }
 
-void kv_suspend_tokens(struct kv *kv)
+bool kv_has_credentials(const struct kv *kv, enum kv_credentials credentials)
 {
-    if (kv->users.count > 0) {
+    return (credentials != KV_NO_CREDENTIALS && kv->users.count > 0) ||
+           (credentials == KV_ALL_CREDENTIALS && kv->accounts.count > 0);
+}
+
+void kv_suspend(struct kv *kv, enum kv_credentials credentials)
+{
+    if (credentials != KV_NO_CREDENTIALS && kv->users.count > 0) {
         kv_raise_level(kv, LEVEL_SUSPENDED_TOKENS);
         users_suspend(&kv->users);
+        // Their watches and waiting requests end (U3).
+        kv->users.removals += kv->level >= LEVEL_SUSPENDED_ACCOUNTS;
     }
+    if (credentials == KV_ALL_CREDENTIALS && kv->accounts.count > 0) {
+        kv_raise_level(kv, LEVEL_SUSPENDED_ACCOUNTS);
+        accounts_suspend(&kv->accounts);
+    }
+}
+
+enum kv_credentials kv_suspended(const struct kv *kv)
+{
+    return kv->accounts.suspended_count > 0 ? KV_ALL_CREDENTIALS
+           : kv->users.suspended_count > 0  ? KV_TOKENS
+                                            : KV_NO_CREDENTIALS;
+}
+
+void kv_confirm_accounts(struct kv *kv)
+{
+    (void)accounts_confirm(&kv->accounts, view_of_text(USER_ALL_NAMES));
 }
 
 void kv_jump_to(struct kv *kv, uint64_t revision)
@@ -455,7 +479,7 @@ uint64_t kv_user_count(const struct kv *kv)
 
 uint64_t kv_suspended_user_count(const struct kv *kv)
 {
-    return kv->users.suspended_count;
+    return kv->users.suspended_count + kv->accounts.suspended_count;
 }
 
 uint64_t kv_next_user_expiry_ms(const struct kv *kv, uint64_t unix_ms)

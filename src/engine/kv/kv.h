@@ -81,12 +81,24 @@ const struct history *kv_history(const struct kv *kv);
  * revisions and session ids. The old cluster may have used these numbers for other writes.
  */
 void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap);
+
+enum kv_credentials {
+    KV_NO_CREDENTIALS,
+    KV_TOKENS,
+    KV_ALL_CREDENTIALS
+}; // all: etcd's users too
+
+/* True if the state has any of these. */
+bool kv_has_credentials(const struct kv *kv, enum kv_credentials credentials);
 /*
- * For a state that is restored from a backup, before it is saved: suspends all access tokens, which
- * may have been revoked since (U16). A state with tokens gets LEVEL_SUSPENDED_TOKENS; one without
- * stays as it is.
+ * Suspends these credentials, which lost writes may have revoked (U16). It raises the level only as
+ * far as the state's credentials need.
  */
-void kv_suspend_tokens(struct kv *kv);
+void kv_suspend(struct kv *kv, enum kv_credentials credentials);
+/* The kinds of which any credential is suspended. */
+enum kv_credentials kv_suspended(const struct kv *kv);
+/* Ends the suspension of etcd's users, for a cluster in which nobody could confirm them. */
+void kv_confirm_accounts(struct kv *kv);
 
 /*
  * Raises the revision to this one, if it is higher: a lost part of the log may have used those in
@@ -220,7 +232,7 @@ const struct user *kv_user_by_id(const struct kv *kv, uint64_t id);
 /* The next user in the order of names. The empty name yields the first. */
 const struct user *kv_user_after(const struct kv *kv, struct cs_view name);
 uint64_t kv_user_count(const struct kv *kv);
-uint64_t kv_suspended_user_count(const struct kv *kv);
+uint64_t kv_suspended_user_count(const struct kv *kv); // with etcd's users
 /* The first Unix time after this one at which a user expires; UINT64_MAX: there is none. */
 uint64_t kv_next_user_expiry_ms(const struct kv *kv, uint64_t unix_ms);
 /* The number of times that a user was removed, or changed by token_set. */

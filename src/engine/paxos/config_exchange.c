@@ -75,17 +75,13 @@ static bool was_only_voter(const struct paxos_core *core)
 /* No member has called, so none is left: the directory founds a cluster of one with its log. */
 static void maybe_go_alone(struct paxos_core *core)
 {
-    if (core->config.is_joining == 0 || !was_only_voter(core) ||
-        core->exchange.is_called || core->now_ms < core->started_ms + MEMBER_SILENT_MS) {
-        return;
-    }
     uint32_t own = core->settings.member_index;
     struct paxos_id incarnation = core->settings.incarnation;
     struct paxos_config *config = &core->config;
-    for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
-        if (member != own && mask_has(paxos_config_members(config), member)) {
-            *config = config_without(config, member);
-        }
+    if (config->is_joining == 0 || !was_only_voter(core) ||
+        paxos_config_members(config) != 1u << own || core->exchange.is_called ||
+        core->now_ms < core->started_ms + MEMBER_SILENT_MS) {
+        return;
     }
     config->incarnation[own] = incarnation;
     config->founders = config->generation > 0 ? incarnation.high ^ incarnation.low : 0;
@@ -293,7 +289,7 @@ static void hear_foreign(struct paxos_core *core, const struct paxos_message *me
         .is_reply = message->config_message.is_reply != 0,
     };
     core->exchange.foreign_until_ms = core->now_ms + MEMBER_SILENT_MS;
-    // A copy of the only voter has dropped its learners, and they may still call.
+    // The copy of a lone node serves on if only later learners call it. They warn.
     bool is_wrong = is_same_id ? (paxos_config_voters(config) & ~(1u << member)) != 0
                                : !core->settings.is_restored;
     if (is_alone && is_called && is_wrong) {

@@ -1,9 +1,20 @@
 #include "engine/replica/inspect.h"
 
+#include "base/extremes.h"
 #include "base/work.h"
 #include "engine/replica/internal.h"
+#include "engine/replica/origin.h"
 
 enum { OTHER_RELEASE_MS = 10 * 1000 }; // how long a refused frame causes a warning
+
+bool replica_is_unwritten(const struct replica *replica)
+{
+    // The etcd port takes revision 1 without a write.
+    const uint64_t first =
+        origin_first_revision(paxos_config_of(replica->core)->cluster_id);
+    return kv_revision(replica->kv) <= larger(first, 1) &&
+           kv_item_count(replica->kv) == 0;
+}
 
 const struct replica_settings *replica_settings_of(const struct replica *replica)
 {

@@ -60,6 +60,7 @@ struct replica_settings {
     // After an adoption the revision rises by `jump`, or else to a number from the clock (M8).
     bool has_jump;
     uint64_t jump;
+    bool has_root_token;          // so an adoption suspends etcd's users too (U16)
     uint64_t (*wall_us)(void);    // Unix time. NULL: the clock counts as not set
     const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
     const char *takeover_advice;  // why that waits, or ""; the node keeps it current
@@ -72,6 +73,10 @@ struct replica_settings {
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);
+/* True on a leader that proposes nothing else until it has raised the revision (C10, M8). */
+bool replica_must_jump(const struct replica *replica);
+/* True if no client has changed a key yet. */
+bool replica_is_unwritten(const struct replica *replica);
 /* Never NULL; its name is "" while it is unknown. A vacated index keeps its last info. */
 const struct member_info *replica_member_info(const struct replica *replica,
                                               uint32_t member);
@@ -161,6 +166,9 @@ bool replica_is_receiving(const struct replica *replica);
  */
 const struct wal_base *replica_received(const struct replica *replica);
 
+// A state has outgrown a node if it exceeds the limit by more than this part of it (S9).
+enum { STATE_OUTGROWN_PART = 8 };
+
 struct state_limit {
     uint64_t bytes_max; // of kv_bytes(); UINT64_MAX: none
     bool is_for_disk;   // the disk sets the limit, not the memory
@@ -170,6 +178,8 @@ struct state_limit {
 
 /* The smallest limit among the voters that are heard (S9). */
 struct state_limit replica_state_limit(const struct replica *replica);
+/* The limit of this node alone. */
+struct state_limit replica_own_state_limit(const struct replica *replica);
 
 /* ---- statistics ---- */
 

@@ -44,7 +44,7 @@ bool old_cluster_calls_admit(struct replica *replica, const struct paxos_message
     if (!is_old_cluster_call(replica, message)) {
         return true;
     }
-    if (kv_revision(replica_state(replica)) == 0) {
+    if (replica_is_unwritten(replica)) {
         // The rest of the log may hold a write, as after a start. A later call decides then.
         return replica_applied(replica) >= replica->view.length;
     }

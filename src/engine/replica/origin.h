@@ -1,21 +1,28 @@
 /*
- * origin.h - the identity and the revisions of a cluster that begins with a backup (C9, C10).
+ * origin.h - the id of a new cluster, which says where its revisions and session numbers begin, and
+ * which clusters it replaces (C9, C10, Z16).
  *
- * An origin names a backup, a --word and a jump. Restored directories form a cluster only with
- * others of the same origin. The id of that cluster says where its revisions and session numbers
- * begin. After a chosen jump (--bump-revision), the revisions stay where the restore has put them.
+ * An *origin* names a backup, a --word and a jump. Restored directories show it in place of a
+ * cluster id, and form a cluster only with others of the same origin.
  *
- *   origin      high: digest of the backup    low: 32 bits of a mark, 32 of the word's digest
- *   cluster id  high: 20 bits of the digest   low: 52 bits of the start revision, 12 random
- *               of `low`, 44 random
+ * A cluster and all that are restored or recovered from it, in any number of steps, are a *family*.
+ * The id of each such *successor* holds the family and its own start, so any two can be ordered.
  *
- * With a chosen jump, the origin has a second mark, and the jump seeds the word's digest. The low
- * half of the cluster id is then 32 bits of a third mark, and 32 random ones.
+ *   kind of id          high                                low: 32 bits of a mark, and 32 of
+ *   origin              the digest of the backup            a digest of the word and the jump
+ *   ... of a takeover   32 bits of the revision, and 32     a digest of the state
+ *                       of a digest of the data
+ *   successor           the start: 42 bits of ms since      the family
+ *                       2025; and 22 random bits
+ *   empty cluster       random                              random
+ *   ... after an order  the first revision and 11 random    a salt of 12 bits, and 20 of a
+ *                       bits, XOR a digest of the salt      digest of it and `high`
  *
- * The origin of a takeover (C12) has a fourth mark, and the jump 0. Its high half has 32 bits of
- * the revision and 32 of a digest of the data, so that members can say how they differ.
+ * An origin and a successor have another mark if the jump was chosen (--bump-revision).
  *
- * From release 0.9.0 on, a cluster that begins empty has a fifth mark in the same place (X7).
+ * Releases up to 0.11.0 gave a restored cluster 20 bits of a digest of `low` in `high`, and its
+ * first revision in the top 52 bits of `low`, or there a mark for a chosen jump. The last 32 bits
+ * of `high` were a digest of both the id and that of its predecessor.
  *
  * Thread: any. Time and randomness are passed in.
  */
@@ -31,6 +38,8 @@
 // In place of a chosen jump: origin_next_revision(), once the cluster forms.
 #define ORIGIN_JUMP_BY_CLOCK UINT64_MAX
 
+/* ---- origins ---- */
+
 struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump);
 
 /* `state` is a digest of the whole state; `data` leaves out the details of etcd's compaction. */
@@ -45,24 +54,7 @@ bool origin_is_one(struct paxos_id id);
 /* True for an origin with a chosen jump, and for the id of its cluster. */
 bool origin_has_chosen_jump(struct paxos_id id);
 
-/*
- * The id that member 0 gives the cluster when it forms. `revision` is that of the restored state,
- * and `wall_us` is Unix time.
- */
-struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
-                                       uint64_t revision,
-                                       uint64_t wall_us,
-                                       struct paxos_id random);
-
-/*
- * Marks a new cluster id as the successor of the cluster `lost` (Z16): 32 of its random bits become
- * a digest of both ids.
- */
-struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost);
-bool origin_is_successor(struct paxos_id id, struct paxos_id lost);
-
-/* True for such an id from release 0.6.0 on, and for one in 2^20 other ids. */
-bool origin_is_restored_cluster(struct paxos_id id);
+/* ---- the precautions that a new cluster shares with an adoption (M8) ---- */
 
 /*
  * The revision at which a store continues from an older state, whose own is `revision` (C10).
@@ -73,11 +65,39 @@ uint64_t origin_next_revision(uint64_t revision, uint64_t wall_us);
 /* False for a time before this release was made. Such a clock would repeat revisions. */
 bool origin_is_clock_set(uint64_t wall_us);
 
+struct origin_loss {
+    uint64_t jump; // of the revision. With 0 the operator says that nothing was lost
+    bool is_lone;  // the data is all that a cluster of one node has
+    bool has_root_token; // somebody can confirm etcd's users while they are suspended
+};
+
+/* The credentials that lost writes may have revoked, and that can be confirmed again (U16). */
+enum kv_credentials origin_find_doubtful(struct origin_loss loss);
+
+/* ---- cluster ids; member 0 draws one when the cluster forms ---- */
+
+/* For a cluster that begins empty. Its first leader raises the revision to `first_revision`. */
+struct paxos_id origin_draw_empty(uint64_t first_revision, struct paxos_id random);
+/*
+ * For a cluster that begins with the data of `predecessor`, which is none for etcd's data.
+ * `wall_us` is Unix time. With `has_chosen_jump`, the state keeps the revision that it has.
+ */
+struct paxos_id origin_draw_successor(struct paxos_id predecessor,
+                                      bool has_chosen_jump,
+                                      uint64_t wall_us,
+                                      struct paxos_id random);
+
+/* The argument of origin_draw_empty(); 0 for all but one in 2^20 other ids. */
+uint64_t origin_first_revision(struct paxos_id id);
+/* True for the ids of origin_draw_successor(), which release 0.11.0 would misread. */
+bool origin_has_family(struct paxos_id id);
+/* True for the id of a cluster that began with data, from release 0.6.0 on. */
+bool origin_is_restored_cluster(struct paxos_id id);
+/* True if the cluster `id` is of the family of `other`, and has begun later. */
+bool origin_is_successor(struct paxos_id id, struct paxos_id other);
+
 /* Moves a restored state to the first revision and session number of its cluster. */
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id);
-
-/* The id of a cluster that begins empty. */
-struct paxos_id origin_mark_empty(struct paxos_id random);
 
 /*
  * Converts a session's number in the state to the ID that clients see, and back (X7). Only 0, which

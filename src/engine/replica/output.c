@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "engine/replica/internal.h"
+#include "engine/replica/origin.h"
 
 #include <stdlib.h>
 
@@ -75,6 +76,12 @@ pack(struct replica *replica, const struct paxos_message *message, struct cs_buf
     collect(replica, entries_follow(message) + 1, message->entry_count);
     for (uint32_t i = 0; i < message->entry_count; i++) {
         output->views[i] = shared_view(output->payloads[i]);
+    }
+    if (message->type == PAXOS_FORM) {
+        struct paxos_message form = *message;
+        form.form.has_new_id = origin_has_family(form.form.config.cluster_id);
+        wire_pack_core(out, &form, nullptr, nullptr);
+        return;
     }
     wire_pack_core(out, message, output->entries, output->views);
 }

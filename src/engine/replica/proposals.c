@@ -6,6 +6,7 @@
 #include "base/extremes.h"
 #include "base/level.h"
 #include "engine/kv/response_limit.h"
+#include "engine/kv/store/member_table.h"
 #include "engine/paxos/log_time.h"
 #include "engine/paxos/sync_times.h"
 #include "engine/replica/internal.h"
@@ -196,19 +197,32 @@ bool replica_supports(const struct replica *replica, const struct command *comma
     return level >= LEVEL_OWN || level >= kv_level_needed(replica->kv, command);
 }
 
-/* ---- the jump after an adoption (M8) ---- */
+/* ---- the jump after an adoption (M8), or after an order to begin empty (C10) ---- */
 
-static bool must_jump(const struct replica *replica)
+static uint64_t chosen_jump(const struct replica *replica)
 {
-    const struct replica_settings *settings = &replica->settings;
-    return replica->view.needs_jump && (!settings->has_jump || settings->jump > 0);
+    return replica->settings.has_jump ? replica->settings.jump : ORIGIN_JUMP_BY_CLOCK;
 }
 
-/* The revision after the jump; 0: the clock is not set. */
+/* 0 once the state has a revision. */
+static uint64_t find_first_revision(const struct replica *replica)
+{
+    return kv_revision(replica->kv) == 0
+               ? origin_first_revision(paxos_config_of(replica->core)->cluster_id)
+               : 0;
+}
+
+bool replica_must_jump(const struct replica *replica)
+{
+    return (replica->view.needs_jump && chosen_jump(replica) != 0) ||
+           (replica->view.role == PAXOS_LEADER && find_first_revision(replica) != 0);
+}
+
+/* The revision after an adoption; 0: the clock is not set. */
 static uint64_t find_jump_end(const struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
-    uint64_t revision = kv_revision(replica->kv);
+    uint64_t revision = larger(kv_revision(replica->kv), find_first_revision(replica));
     if (settings->has_jump) {
         uint64_t room = minus(ORIGIN_REVISION_MAX, revision);
         return revision + smaller(settings->jump, room);
@@ -217,17 +231,33 @@ static uint64_t find_jump_end(const struct replica *replica)
     return origin_is_clock_set(wall_us) ? origin_next_revision(revision, wall_us) : 0;
 }
 
+static struct jump plan_adoption(const struct replica *replica)
+{
+    // Members that run as etcd have entries in that table, and take no root token.
+    const enum kv_credentials doubtful = origin_find_doubtful(
+        (struct origin_loss){.jump = chosen_jump(replica),
+                             .is_lone = mask_count(replica->view.members) == 1,
+                             .has_root_token = replica->settings.has_root_token &&
+                                               kv_member_table(replica->kv)->count == 0});
+    return (struct jump){find_jump_end(replica), kv_has_credentials(replica->kv, doubtful)
+                                                     ? doubtful
+                                                     : KV_NO_CREDENTIALS};
+}
+
 /* The jump starts from the revision at the end of the log, so it waits until that is applied. */
 static void maybe_jump(struct replica *replica)
 {
-    if (!must_jump(replica) || !replica->view.can_propose ||
+    if (!replica_must_jump(replica) || !replica->view.can_propose ||
         replica->applied < replica->view.length) {
         return;
     }
-    uint64_t revision = find_jump_end(replica);
-    if (revision != 0) {
+    const struct jump jump =
+        replica->view.needs_jump
+            ? plan_adoption(replica)
+            : (struct jump){.revision = find_first_revision(replica)};
+    if (jump.revision != 0) {
         struct cs_buffer payload = {0};
-        jump_pack(&payload, revision);
+        jump_pack(&payload, jump);
         replica->levels.ballot = replica->view.promised; // a jump raises the level, too
         replica->levels.proposed_slot = effects_propose(replica, &payload, 0);
     }
@@ -369,7 +399,7 @@ void replica_flush_writes(struct replica *replica)
         write_quota_admit_queued(replica);
         renewals_note_queued(replica);
         maybe_jump(replica);
-        if (!must_jump(replica)) {
+        if (!replica_must_jump(replica)) {
             maybe_raise_level(replica);
             maybe_log_capacity(replica);
             if (!replica_awaits_level(replica)) {

@@ -11,7 +11,6 @@ enum {
     CHANGES_MS = 100,       // minimum interval between reports of a new limit
     REPEAT_MS = 10 * 1000,  // without a change, as frames get lost
     RESTART_MS = 60 * 1000, // the disk limit of an unheard node counts this long
-    OUTGROWN_PART = 8,      // of a limit: a state that exceeds it by more has outgrown it
 };
 
 /* The limit that the memory sets, or the quota. Data that fitted in etcd fits here. */
@@ -211,7 +210,7 @@ static uint32_t find_limiting(const struct replica *replica)
     for (uint32_t member = 0; voters >> member != 0; member++) {
         const struct state_limit *limit = &replica->reports.limits[member];
         bool is_outgrown =
-            minus(bytes, limit->bytes_max) > limit->bytes_max / OUTGROWN_PART;
+            minus(bytes, limit->bytes_max) > limit->bytes_max / STATE_OUTGROWN_PART;
         outgrown |= (uint32_t)is_outgrown << member;
         confined |= (uint32_t)limit->is_confined << member;
     }
@@ -227,6 +226,11 @@ uint64_t reports_least_limit(const struct replica *replica)
         least = smaller(least, replica->reports.limits[__builtin_ctz(rest)].bytes_max);
     }
     return least;
+}
+
+struct state_limit replica_own_state_limit(const struct replica *replica)
+{
+    return replica->reports.limits[replica->settings.core.member_index];
 }
 
 struct state_limit replica_state_limit(const struct replica *replica)

@@ -12,13 +12,13 @@ void slot_begin(struct slot_run *run,
                 struct cs_view payload)
 {
     uint32_t level = 0;
-    uint64_t revision = 0;
+    struct jump jump = {};
     uint64_t capacity_bytes = 0;
     run->kv = kv; // the group is large, and needs no clearing
     run->time_ms = entry->time_ms;
     run->reader = (struct reader){0};
     run->left_count = run->group_count = run->applied_count = 0;
-    if (!level_unpack(payload, &level) && !jump_unpack(payload, &revision) &&
+    if (!level_unpack(payload, &level) && !jump_unpack(payload, &jump) &&
         !capacity_unpack(payload, &capacity_bytes)) {
         (void)batch_open(payload, &run->reader, &run->left_count);
     }
@@ -29,8 +29,12 @@ void slot_begin(struct slot_run *run,
     if (!run->reader.has_failed) {
         kv_note_slot(kv, entry->slot);
         kv_raise_level(kv, level);
-        if (revision != 0) {
-            kv_jump_to(kv, revision);
+        if (jump.revision != 0) {
+            kv_jump_to(kv, jump.revision);
+        }
+        if (jump.credentials != KV_NO_CREDENTIALS) {
+            kv_raise_level(kv, LEVEL_SUSPENDED_ACCOUNTS);
+            kv_suspend(kv, (enum kv_credentials)jump.credentials);
         }
         kv_expire(kv, entry->time_ms);
         if (capacity_bytes != 0) {

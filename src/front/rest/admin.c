@@ -104,6 +104,16 @@ bool admin_serve_live(struct exchange *exchange)
 bool admin_serve_ready(struct exchange *exchange)
 {
     struct response response;
+    const struct progress *progress = exchange->shared->progress;
+    // The engine tells its reason only to a token, and none exists yet. /-/live shows as much.
+    if (settings_security(exchange->shared->settings) == SETTINGS_SECURE &&
+        progress != nullptr && atomic_load(&progress->awaits_bootstrap)) {
+        return refuse(
+            &exchange->refusal, CS_STARTING,
+            "%s has no cluster, and waits for one or for consens bootstrap. Its log "
+            "says what to check first",
+            exchange->labels.node);
+    }
     if (!serve_query_node(exchange, OP_READY, &response)) {
         return false;
     }

@@ -13,7 +13,6 @@
 #include "base/log.h"
 #include "base/sleep.h"
 #include "engine/paxos/sync_times.h"
-#include "engine/replica/origin.h"
 #include "engine/service/reports/endpoints.h"
 #include "engine/service/reports/health.h"
 #include "engine/snapshot/writer.h"
@@ -131,7 +130,6 @@ int engine_close(struct engine **engine_slot)
     if (engine == NULL) {
         return ENGINE_EXIT_OK;
     }
-    starting_end(engine);
     poll_set_close(&engine->input.set);
     bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
                        atomic_load(&engine->is_stop_requested);
@@ -144,15 +142,8 @@ int engine_close(struct engine **engine_slot)
     if (engine->wal != NULL) {
         wal_close(&engine->wal);
     }
-    if (status == WAL_OK && wants_restart(engine) &&
-        origin_is_one(replica_received(engine->replica)->origin)) {
-        status = takeover_import_adopt(engine) ? WAL_OK : WAL_FAILED;
-    } else if (status == WAL_OK && wants_restart(engine)) {
-        audit_file_note_gap(engine);
-        status = boot_adopt_base(engine);
-    } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN &&
-               paxos_halt_is_stale(replica_halt(engine->replica))) {
-        status = boot_mark_stale(engine);
+    if (status == WAL_OK && !starting_end(engine)) {
+        status = WAL_FAILED;
     }
     if (status == WAL_OK && engine->service != NULL && engine->urls.etcd[0] != '\0' &&
         replica_halt(engine->replica) == PAXOS_HALT_NONE) {

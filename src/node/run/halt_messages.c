@@ -116,13 +116,19 @@ void halt_message_stale_start(const struct engine *engine)
                &recovery->incarnation, sizeof recovery->incarnation) == 0;
     if (is_learner && is_admitted && recovery->core.config.generation > 0) {
         log_line(LOG_LEVEL_INFO, "event=guest staleness=%u", recovery->staleness);
-    } else if (is_learner && paxos_config_voters(&recovery->core.config) == own) {
+    } else if (is_learner && paxos_config_members(&recovery->core.config) == own) {
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
         log_text(LOG_LEVEL_WARN,
                  "%s (%s). %s was the only voter, but others may have joined since, so "
                  "it waits 3 seconds for their call. Without one it uses the directory "
                  "as it is: any acknowledged writes that it lacks are lost",
                  why, settings->data_directory, own_name(engine));
+    } else if (is_learner && paxos_config_voters(&recovery->core.config) == own) {
+        log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
+        log_text(LOG_LEVEL_WARN,
+                 "%s (%s). %s was the only voter, and waits, because %s may have later "
+                 "writes. The warnings in /-/status say what to do",
+                 why, settings->data_directory, own_name(engine), peers.text);
     } else if (is_learner) {
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
         log_text(

@@ -129,7 +129,7 @@ static bool lacks_clock(const struct engine *engine)
 {
     const struct paxos_config *config = &engine->recovery.core.config;
     uint32_t own = 1u << engine->membership.layout.address_book.own_index;
-    bool may_go_alone = config->is_joining != 0 && paxos_config_voters(config) == own;
+    bool may_go_alone = config->is_joining != 0 && paxos_config_members(config) == own;
     return (config->is_adopted != 0 || may_go_alone) &&
            engine->settings->jump[0] == '\0' && !origin_is_clock_set(clock_wall_us());
 }
@@ -206,32 +206,9 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
     return ENGINE_EXIT_OK;
 }
 
-enum wal_status boot_adopt_base(struct engine *engine)
-{
-    int error = wal_adopt_base(&engine->files, replica_received(engine->replica));
-    if (error != 0) {
-        log_message("cannot write the superblock in %s: %s",
-                    engine->settings->data_directory, files_strerror(error).text);
-    }
-    return error == 0 ? WAL_OK : WAL_FAILED;
-}
-
-enum wal_status boot_mark_stale(struct engine *engine)
-{
-    int error = wal_mark_stale(&engine->files, directory_draw_id());
-    if (error != 0) {
-        log_message(
-            "cannot mark the data directory %s as out of date: %s. Do not start this "
-            "node with it again",
-            engine->settings->data_directory, files_strerror(error).text);
-    }
-    return error == 0 ? WAL_OK : WAL_FAILED;
-}
-
 /* ---- replaying the log ---- */
 
 static void fill_core_settings(const struct engine *engine,
-                               uint64_t revision,
                                struct paxos_settings *out_settings)
 {
     const struct settings *settings = engine->settings;
@@ -240,7 +217,7 @@ static void fill_core_settings(const struct engine *engine,
         .member_index = layout->address_book.own_index,
         .member_count = layout->member_count,
         .incarnation = engine->recovery.incarnation,
-        .fresh_cluster_id = starting_draw_cluster_id(engine, revision),
+        .fresh_cluster_id = starting_draw_cluster_id(engine, 0),
         .origin = engine->recovery.base.origin,
         .boot = engine->recovery.boot,
         .nonce = entropy_draw_u64(),
@@ -377,8 +354,7 @@ static enum engine_exit replay_some(struct engine *engine,
     return ENGINE_EXIT_OK;
 }
 
-/* `kv` is the state of the snapshot, or NULL. */
-static void create_replica(struct engine *engine, const struct kv *kv)
+static void create_replica(struct engine *engine)
 {
     struct replica_settings settings = {
         .address_book = &engine->membership.layout.address_book,
@@ -396,6 +372,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .history_retention_revisions = engine->settings->retention_revisions,
         .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
         .wall_us = clock_wall_us,
+        .has_root_token = settings_has_root_token(engine->settings),
         .quota_bytes = engine->settings->as_etcd.quota_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
@@ -410,7 +387,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .never_founds = engine->settings->as_etcd.is_on && engine->settings->is_join,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
-    fill_core_settings(engine, kv != NULL ? kv_revision(kv) : 0, &settings.core);
+    fill_core_settings(engine, &settings.core);
     settings.has_jump =
         text_parse_u64(view_of_text(engine->settings->jump), &settings.jump);
     if (starting_has(engine->starting, WAS_STAGED)) {
@@ -473,7 +450,7 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
     struct kv *kv = NULL;
     struct state_file file = {0};
     enum engine_exit code = load_snapshot(engine, &kv, &file, out_error);
-    create_replica(engine, kv);
+    create_replica(engine);
     create_service(engine, version);
     security_update(engine);
     if (kv != NULL) {

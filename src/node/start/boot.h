@@ -2,8 +2,7 @@
  * boot.h - the startup steps of a node, from its data directory to open sockets, and the struct
  * engine that they fill in.
  *
- * Thread: main for boot_open_directory() and the two functions that follow a
- * stop; the engine thread for the rest.
+ * Thread: main for boot_open_directory(); the engine thread for the rest.
  */
 #ifndef CONSENS_NODE_START_BOOT_H
 #define CONSENS_NODE_START_BOOT_H
@@ -107,17 +106,5 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
 /* Opens the peer and client sockets, and starts the log and snapshot threads. */
 enum engine_exit
 boot_connect(struct engine *engine, void *zmq_context, struct error *out_error);
-
-/*
- * Makes the snapshot received from a peer the base of the next start (S6). Call it after the log
- * thread has stopped.
- */
-enum wal_status boot_adopt_base(struct engine *engine);
-
-/*
- * Marks the data directory as stale, so that the node next starts as a learner (M1). Call it after
- * the log thread has stopped.
- */
-enum wal_status boot_mark_stale(struct engine *engine);
 
 #endif

@@ -120,29 +120,6 @@ int disk_facts_drop_outlived(const struct disk_facts *found, const struct files 
 
 /* ---- the files around it ---- */
 
-/*
- * True if a single node's data is there under another name. A change of the environment variables
- * can rename the node, which would then found an empty cluster beside its data.
- */
-static bool find_renamed(struct disk_facts *found)
-{
-    const struct settings *settings = found->peer_facts.settings;
-    char single[sizeof settings->data + sizeof "/" SETTINGS_NAME_DEFAULT];
-    (void)snprintf(single, sizeof single, "%s/" SETTINGS_NAME_DEFAULT, settings->data);
-    bool is_hidden = nearby_data_is_node(single);
-    for (uint32_t i = 0; i < settings->node_count; i++) {
-        is_hidden =
-            is_hidden && strcmp(settings->nodes[i].name, SETTINGS_NAME_DEFAULT) != 0;
-    }
-    found->former_name = is_hidden ? SETTINGS_NAME_DEFAULT : "127.0.0.1:PORT";
-    (void)error_set(&found->detail, "%s holds the data of %s",
-                    is_hidden ? single : settings->data,
-                    is_hidden ? "node " SETTINGS_NAME_DEFAULT
-                              : "a node that is named after its address");
-    return settings->is_from_variables && !settings->is_unlisted &&
-           (is_hidden || nearby_data_is_node(settings->data));
-}
-
 /* Looks before the directory is created, so that a refused start leaves no new one behind. */
 enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *out_error)
 {
@@ -159,16 +136,9 @@ enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *o
         (void)disk_facts_take_disk(found, &files);
         files_close_directory(&files);
     }
-    const char *etcd = nearby_data_find_etcd(settings);
-    facts[FILES_RENAMED] = find_renamed(found);
-    facts[FILES_AROUND] = strcmp(settings->data_directory, SETTINGS_DATA_DEFAULT) == 0 &&
-                          nearby_data_is_around_node(settings->data_directory);
-    facts[FILES_IN_ETCD] = etcd != NULL;
-    facts[FILES_ELSEWHERE] = (facts[DISK_NODE] || !facts[FILES_RENAMED]) &&
-                             last_directory_has_data(settings, &found->detail);
-    if (etcd != NULL) {
-        (void)error_set(&found->detail, "%s", etcd);
-    }
+    facts[FILES_NEARBY] = !facts[DISK_NODE] && !settings->as_etcd.is_on &&
+                          (nearby_data_find(settings, &found->detail) ||
+                           last_directory_find(settings, &found->detail));
     return code;
 }
 
@@ -230,7 +200,6 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
         {"url", settings->join_url},
         {"kept", found->kept.text},
         {"detail", found->detail.text},
-        {"former", found->former_name},
         {"failure", found->failure.text},
         {0},
     };

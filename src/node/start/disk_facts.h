@@ -17,8 +17,7 @@ struct disk_facts {
     struct source_note source;
     struct error successor; // its id, with DISK_REPLACED
     struct error detail;    // of a refusal
-    const char *former_name;
-    struct error failure; // of a restore or recovery
+    struct error failure;   // of an order
 };
 
 /* The facts DISK_* of a settled directory whose log is closed. Returns 0 or an errno. */

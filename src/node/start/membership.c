@@ -184,8 +184,7 @@ static void explain_silence(const struct engine *engine, struct error *out)
               engine->settings->as_etcd.is_on ? "initial-cluster"
                                               : "the members' peer-advertise");
     if (engine->settings->as_etcd.is_on) {
-        error_add(out, ". If all members are empty, they need initial-cluster-state=new, "
-                       "also for CONSENS_RESTORE");
+        error_add(out, ". If all members are empty, they need initial-cluster-state=new");
     }
 }
 

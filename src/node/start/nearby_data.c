@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -66,20 +67,25 @@ static bool has_etcd_log(const char *directory)
 }
 
 /* True for the folder `member` of etcd's data-dir, before or after a takeover. */
-bool nearby_data_is_member(const char *directory)
+static bool is_member(const char *directory)
 {
     return has(directory, "snap/db") ||
            (has(directory, "snap") && has(directory, "consens/" SUPERBLOCK_NAME));
 }
 
-bool nearby_data_is_etcd(const char *directory)
+/* True for a data-dir of etcd, or of a node that runs as etcd. */
+static bool is_data_dir(const char *directory)
 {
     // etcd closes `member` to other users.
     bool is_closed =
         has(directory, "member") && !has(directory, "member/.") && errno == EACCES;
     return is_closed || has(directory, "member/snap") || has(directory, "member/wal") ||
-           has(directory, "member/consens/" SUPERBLOCK_NAME) ||
-           nearby_data_is_member(directory) ||
+           has(directory, "member/consens/" SUPERBLOCK_NAME);
+}
+
+bool nearby_data_is_etcd(const char *directory)
+{
+    return is_data_dir(directory) || is_member(directory) ||
            has_etcd_log(path_of(directory, "wal").text) ||
            (has(directory, "db") && has(directory, "../snap/db")) ||
            has_etcd_log(directory);
@@ -104,25 +110,6 @@ static bool has_node_files(const char *directory)
            listing.kept[KEPT_RECOVERY] > 0 || listing.kept[KEPT_REJOIN] > 0;
 }
 
-/* Also looks one level down, because `consens server` keeps a node's files in DATA/NAME. */
-bool nearby_data_has_node(const char *directory)
-{
-    uint32_t budget = NAMES_MAX;
-    DIR *listing = opendir(directory);
-    const char *name = ".";
-    while (name != NULL && !has_node_files(path_of(directory, name).text)) {
-        name = next_match(listing, "*", &budget);
-    }
-    bool has_node = name != NULL;
-    close_listing(listing);
-    return has_node;
-}
-
-bool nearby_data_is_around_node(const char *directory)
-{
-    return !has_node_files(directory) && nearby_data_has_node(directory);
-}
-
 /* Returns the path if `consens server` was given etcd's data, beside which it would start empty. */
 const char *nearby_data_find_etcd(const struct settings *settings)
 {
@@ -130,4 +117,134 @@ const char *nearby_data_find_etcd(const struct settings *settings)
            : nearby_data_is_etcd(settings->data)           ? settings->data
            : nearby_data_is_etcd(settings->data_directory) ? settings->data_directory
                                                            : NULL;
+}
+
+/* ---- the neighbors of an empty directory ---- */
+
+static bool holds_data(const char *directory)
+{
+    return is_data_dir(directory) || has_node_files(directory);
+}
+
+/* By its name, because the directory may not exist yet. */
+static struct path parent_of(const char *directory)
+{
+    struct path path = path_of(directory, "");
+    size_t bytes = strlen(path.text);
+    while (bytes > 0 && path.text[bytes - 1] == '/') {
+        path.text[--bytes] = '\0';
+    }
+    char *slash = strrchr(path.text, '/');
+    const char *name = slash != nullptr ? slash + 1 : path.text;
+    if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
+        return path_of(directory, "..");
+    }
+    if (slash == nullptr) {
+        return (struct path){"."};
+    }
+    slash[slash == path.text] = '\0'; // the root keeps its slash
+    return path;
+}
+
+static bool find_child(const char *directory, struct path *out)
+{
+    uint32_t budget = NAMES_MAX;
+    DIR *listing = opendir(directory);
+    const char *name = nullptr;
+    do {
+        name = next_match(listing, "*", &budget);
+        *out = path_of(directory, name != nullptr ? name : "");
+    } while (name != nullptr && !holds_data(out->text));
+    close_listing(listing);
+    return name != nullptr;
+}
+
+/* Each program reads only its own layout. */
+static bool find_other_layout(const struct settings *settings, struct error *out)
+{
+    const char *etcd = nearby_data_find_etcd(settings);
+    const char *given = settings->as_etcd.directory;
+    if (etcd != nullptr) {
+        (void)error_set(
+            out,
+            "%s holds etcd's data, which consens server does not read. A new cluster "
+            "there would be empty, and clients would take all keys for deleted. To serve "
+            "that data, run consens etcd with etcd's flags. Choose another directory "
+            "with --data or server/data to restore a snapshot instead. move-from-etcd.md "
+            "has both ways",
+            etcd);
+    } else if (settings->as_etcd.is_on && is_member(given)) {
+        (void)error_set(
+            out,
+            "%s is the folder member of a data-dir. A new cluster there would "
+            "be empty. To serve its data, set data-dir to the directory above",
+            given);
+    } else if (settings->as_etcd.is_on && has_node_files(given)) {
+        (void)error_set(
+            out,
+            "%s holds the data of consens server, which a node that starts as "
+            "etcd does not read. A new cluster there would be empty. Run "
+            "consens server on it as before, or choose another data-dir",
+            given);
+    }
+    return out->text[0] != '\0';
+}
+
+/* A single node of variables is named SETTINGS_NAME_DEFAULT, until a list gives it another name. */
+static bool find_renamed(const struct settings *settings, struct error *out)
+{
+    const struct path single = path_of(settings->data, SETTINGS_NAME_DEFAULT);
+    bool is_hidden = settings->is_from_variables && !settings->is_unlisted &&
+                     settings->join_url[0] == '\0' && nearby_data_is_node(single.text);
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        is_hidden &= strcmp(settings->nodes[i].name, SETTINGS_NAME_DEFAULT) != 0;
+    }
+    if (is_hidden) {
+        (void)error_set(
+            out,
+            "%s holds the data of node " SETTINGS_NAME_DEFAULT ", but %s would "
+            "begin empty in %s. To keep the data, give this node that name: set "
+            "CONSENS_NODE=" SETTINGS_NAME_DEFAULT ", or write " SETTINGS_NAME_DEFAULT
+            "=HOST in CONSENS_NODES. Otherwise move the data elsewhere",
+            single.text, settings->nodes[settings->node_index].name,
+            settings->data_directory);
+    }
+    return is_hidden;
+}
+
+static const char *find_remedy(const struct settings *settings, const char *found)
+{
+    if (is_data_dir(found)) {
+        return settings->as_etcd.is_on ? "set data-dir to that directory"
+                                       : "run consens etcd with it as the data-dir";
+    }
+    return "run consens server with the --data and the name that its node had. A node "
+           "without a name was called 127.0.0.1:PORT";
+}
+
+bool nearby_data_find(const struct settings *settings, struct error *out_why)
+{
+    const char *own =
+        settings->as_etcd.is_on ? settings->as_etcd.directory : settings->data_directory;
+    struct error why = {};
+    if (find_other_layout(settings, &why) || find_renamed(settings, &why)) {
+        *out_why = why;
+        return true;
+    }
+    struct path found = parent_of(own);
+    const bool is_inside =
+        holds_data(found.text) && !nearby_data_is_same(found.text, own);
+    // A node's earlier files are kept in its directory.
+    if (!is_inside && (has_node_files(own) || !find_child(own, &found))) {
+        return false;
+    }
+    (void)error_set(
+        out_why,
+        "%s would begin empty in %s, directly %s %s, which holds the data of %s. "
+        "Clients would take all keys for deleted. To serve that data, %s. "
+        "Otherwise give this node a directory elsewhere",
+        settings->nodes[settings->node_index].name, own, is_inside ? "inside" : "above",
+        found.text, is_data_dir(found.text) ? "etcd" : "a node",
+        find_remedy(settings, found.text));
+    return true;
 }

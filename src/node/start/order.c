@@ -40,7 +40,8 @@ void order_drop_upload(struct engine *engine)
 
 static void fail(struct engine *engine, const struct error *why)
 {
-    engine->starting->found.failure = *why;
+    (void)error_set(&engine->starting->found.failure, "cannot restore the backup: %s",
+                    why->text);
     facts_of(engine)->start.facts[WAS_FAILURE] = true;
     order_drop_upload(engine);
 }
@@ -98,8 +99,8 @@ read_upload(const struct engine *engine, struct backup *out, struct error *out_w
 void order_restore(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    const struct restore_order order =
-        restore_order_of(&facts_of(engine)->order, clock_wall_us());
+    const struct beginning_order order =
+        beginning_order_of(&facts_of(engine)->order, clock_wall_us());
     struct backup backup = {0};
     struct error why = {0};
     log_line(LOG_LEVEL_INFO, "event=restoring");
@@ -165,14 +166,19 @@ static void describe_node(const struct engine *engine, struct bootstrap_report *
     memcpy(out->name, member_index_own_name(engine->settings), sizeof out->name);
     out->is_founder = facts[SELF_FOUNDER];
     out->part_bytes = smaller(engine->settings->limit_value_bytes, BOOTSTRAP_PART_BYTES);
+    const struct state_limit limit = replica_own_state_limit(engine->replica);
+    out->state_bytes_max = limit.bytes_max <= INT64_MAX ? limit.bytes_max : 0;
+    out->is_limit_of_disk = limit.is_for_disk;
     if (config->started == 0) {
         return;
     }
     memcpy(out->cluster, field_format_id(config->cluster_id).text, sizeof out->cluster);
     memcpy(out->source, found->source.backup.text, sizeof out->source);
     out->is_recovered = found->source.is_recovery;
+    out->suspended = kv_suspended(replica_state(engine->replica));
     out->has_quorum = facts[PEERS_QUORUM];
-    out->is_ready = health_is_ready(engine->replica);
+    out->is_ready =
+        health_is_ready(engine->replica) && !replica_must_jump(engine->replica);
     out->is_learner = member_kind_of(engine->replica,
                                      engine->membership.layout.address_book.own_index) ==
                       MEMBER_KIND_LEARNER;

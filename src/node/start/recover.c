@@ -5,11 +5,12 @@
 #include "node/start/recover.h"
 
 #include "base/clock.h"
-#include "engine/replica/origin.h"
+#include "engine/paxos/member.h"
 #include "engine/wal/restored.h"
+#include "node/datadir/notes.h"
 #include "node/run/members_writer.h"
+#include "node/start/beginning.h"
 #include "node/start/directory.h"
-#include "node/start/restore.h"
 #include "node/start/state_file.h"
 #include "protocol/wire/member_info.h"
 
@@ -52,13 +53,19 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     struct snapshot_head head = replay->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
-    restore_prepare(replay->kv, &head, "", job->jump);
+    beginning_prepare(
+        replay->kv, &head, "",
+        (struct origin_loss){.jump = job->jump,
+                             .is_lone = mask_count(replay->members) == 1 &&
+                                        replay->damage.text[0] == '\0',
+                             .has_root_token = settings_has_root_token(job->settings)});
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
     const struct source_note source = {replay->head.cluster_id, .is_recovery = true};
     const struct paxos_id cluster_id =
-        restore_draw_cluster_id(base.origin, source.predecessor, head.revision,
-                                job->chance.wall_us, job->chance.cluster);
+        beginning_draw_id(&(struct beginning_source){.origin = base.origin,
+                                                     .predecessor = source.predecessor},
+                          job->chance.wall_us, job->chance.cluster);
     const struct paxos_config config =
         draw_config(job->settings, cluster_id, &job->chance);
     // A node that starts as etcd, and this command, take the node's name from its address book.
@@ -72,10 +79,7 @@ static bool write_cluster(const struct files *stage, void *context, struct error
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
 
-/*
- * True if a recovery wrote these files and no node has run on them. A second one would lose the
- * mark in the cluster id by which old members recognize their successor (Z16).
- */
+/* True if a recovery wrote these files and no node has run on them, so a second one is needless. */
 static bool is_just_recovered(const struct recover_job *job)
 {
     const struct settings *settings = job->settings;
@@ -120,11 +124,13 @@ int recover_read(struct recover_job *job, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    const struct restore_order order =
-        restore_order_of(job->order != NULL ? job->order : &(struct bootstrap_order){0},
-                         job->chance.wall_us);
-    return restore_choose_jump(settings, &order, kv_revision(job->replay->kv), &job->jump,
-                               out_error);
+    const struct beginning_order order =
+        beginning_order_of(job->order != NULL ? job->order : &(struct bootstrap_order){0},
+                           job->chance.wall_us);
+    return beginning_choose_jump(settings, &order, kv_revision(job->replay->kv),
+                                 &job->jump, out_error)
+               ? ENGINE_EXIT_OK
+               : ENGINE_EXIT_SETTINGS;
 }
 
 /*

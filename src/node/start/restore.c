@@ -1,30 +1,11 @@
 #include "node/start/restore.h"
 
-#include "base/text.h"
-#include "engine/kv/store/member_table.h"
-#include "engine/replica/origin.h"
+#include "base/extremes.h"
 #include "engine/wal/restored.h"
 #include "node/start/directory.h"
 #include "node/start/state_file.h"
 
 #include <errno.h>
-
-void restore_prepare(struct kv *kv,
-                     struct snapshot_head *head,
-                     const char *word,
-                     uint64_t jump)
-{
-    kv_forget_members(kv);
-    // The clock's jump follows when the cluster forms, so that all founders get the same state.
-    kv_leave_cluster(kv, jump == ORIGIN_JUMP_BY_CLOCK ? 0 : jump, 0);
-    if (jump != ORIGIN_JUMP_BY_CLOCK) {
-        kv_raise_level(kv, LEVEL_IMPORTS); // as 0.10.0 does with an old backup
-    }
-    head->cluster_id = origin_of(head->digest, word, jump);
-    head->revision = kv_revision(kv);
-    head->state = kv_digest(kv);
-    head->level = kv_level(kv);
-}
 
 int restore_write(const struct files *files,
                   struct backup *backup,
@@ -77,47 +58,7 @@ bool restore_write_cleared(const struct files *files,
     return write_cleared(files, backup, directory_draw_id(), out_why);
 }
 
-/* ---- revisions and ids (C10) ---- */
-
-int restore_choose_jump(const struct settings *settings,
-                        const struct restore_order *order,
-                        uint64_t revision,
-                        uint64_t *out_jump,
-                        struct error *out_error)
-{
-    const char *name = order->has_jump ? "--bump-revision" : "server/bump-revision";
-    *out_jump = order->jump;
-    if (!order->has_jump &&
-        (order->is_by_clock || !text_parse_u64(view_of_text(settings->jump), out_jump))) {
-        *out_jump = ORIGIN_JUMP_BY_CLOCK;
-        if (origin_is_clock_set(order->wall_us)) {
-            return ENGINE_EXIT_OK;
-        }
-        (void)error_set(out_error, START_NO_CLOCK ". Nothing was changed");
-        return ENGINE_EXIT_SETTINGS;
-    }
-    uint64_t jump_max =
-        revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;
-    if (*out_jump > jump_max) {
-        (void)error_set(out_error,
-                        "%s may be at most %llu for this %s, so that "
-                        "revisions stay exact in JSON. Nothing was changed",
-                        name, (unsigned long long)jump_max,
-                        order->has_jump ? "backup" : "data");
-        return ENGINE_EXIT_SETTINGS;
-    }
-    return ENGINE_EXIT_OK;
-}
-
-struct restore_order restore_order_of(const struct bootstrap_order *order,
-                                      uint64_t wall_us)
-{
-    struct restore_order options = {.word = "",
-                                    .is_by_clock = order->kind != 0,
-                                    .wall_us = wall_us};
-    options.has_jump = text_parse_u64(view_of_text(order->jump), &options.jump);
-    return options;
-}
+/* ---- the backup ---- */
 
 struct id_text restore_source_of(const struct backup *backup)
 {
@@ -125,17 +66,26 @@ struct id_text restore_source_of(const struct backup *backup)
     return field_format_id((struct paxos_id){.high = digest.high, .low = digest.low});
 }
 
-struct paxos_id restore_draw_cluster_id(struct paxos_id origin,
-                                        struct paxos_id predecessor,
-                                        uint64_t revision,
-                                        uint64_t wall_us,
-                                        struct paxos_id random)
+uint64_t restore_bytes_of(const struct backup *backup)
 {
-    if (!origin_is_one(origin)) {
-        return origin_mark_empty(random);
-    }
-    struct paxos_id id = origin_draw_cluster_id(origin, revision, wall_us, random);
-    return id_is_none(predecessor) ? id : origin_mark_successor(id, predecessor);
+    return minus(kv_bytes(backup->kv), kv_idempotency_bytes(backup->kv));
+}
+
+/* A full store can be a little past its limit (S9), and must still fit the same machine. */
+bool restore_check_size(uint64_t bytes,
+                        const char *name,
+                        struct state_limit limit,
+                        struct error *out_error)
+{
+    return minus(bytes, limit.bytes_max) <= limit.bytes_max / STATE_OUTGROWN_PART ||
+           error_set(
+               out_error,
+               "the backup's data takes %llu bytes, but %s allows %llu. Nothing was "
+               "changed. %s (capacity.md), and try again",
+               (unsigned long long)bytes, name, (unsigned long long)limit.bytes_max,
+               limit.is_for_disk ? "Give that node a larger volume"
+                                 : "Give that node more memory, or raise its "
+                                   "server/limits/memory");
 }
 
 /* ---- the two ways to restore ---- */
@@ -143,27 +93,31 @@ struct paxos_id restore_draw_cluster_id(struct paxos_id origin,
 /* Makes the backup the state of a restored directory. Returns 0 or an exit code. */
 static int convert(const struct settings *settings,
                    struct backup *backup,
-                   const struct restore_order *order,
+                   const struct beginning_order *order,
                    struct source_note *out_source,
                    struct error *out_error)
 {
-    uint64_t jump = 0;
-    int code =
-        restore_choose_jump(settings, order, kv_revision(backup->kv), &jump, out_error);
-    if (code == ENGINE_EXIT_OK) {
-        *out_source = (struct source_note){backup->head.cluster_id,
-                                           restore_source_of(backup), false};
-        kv_suspend_tokens(backup->kv);
-        restore_prepare(backup->kv, &backup->head, order->word, jump);
-        // 0.10.0 restores the same file without suspending its tokens, and must stay apart.
-        backup->head.cluster_id.low ^= backup->head.level >= LEVEL_SUSPENDED_TOKENS;
+    struct origin_loss loss = {.has_root_token = settings_has_root_token(settings)};
+    const struct state_limit limit = {.bytes_max = settings->limit_memory_bytes != 0
+                                                       ? settings->limit_memory_bytes
+                                                       : UINT64_MAX};
+    if (!restore_check_size(restore_bytes_of(backup),
+                            settings->nodes[settings->node_index].name, limit,
+                            out_error) ||
+        !beginning_choose_jump(settings, order, kv_revision(backup->kv), &loss.jump,
+                               out_error)) {
+        return ENGINE_EXIT_SETTINGS;
     }
-    return code;
+    *out_source =
+        (struct source_note){backup->head.cluster_id, restore_source_of(backup), false};
+    beginning_prepare(backup->kv, &backup->head, order->word, loss);
+    return ENGINE_EXIT_OK;
 }
 
 int restore_directory(const struct settings *settings,
                       struct backup *backup,
-                      const struct restore_order *order,
+                      const struct beginning_order *order,
+                      struct progress_bar *progress,
                       struct restored *out_restored,
                       struct error *out_error)
 {
@@ -190,8 +144,7 @@ int restore_directory(const struct settings *settings,
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,
                                       .keys = kv_item_count(backup->kv)};
-    code = restore_write(&files, backup, &source, directory_draw_id(), order->progress,
-                         &why);
+    code = restore_write(&files, backup, &source, directory_draw_id(), progress, &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
                         why.text);
@@ -218,7 +171,7 @@ static bool fill_stage(const struct files *stage, void *context, struct error *o
 int restore_replace(const struct settings *settings,
                     const struct files *files,
                     struct backup *backup,
-                    const struct restore_order *order,
+                    const struct beginning_order *order,
                     struct paxos_id incarnation,
                     struct error *out_error)
 {

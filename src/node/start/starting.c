@@ -10,13 +10,13 @@
 #include "base/log.h"
 #include "engine/paxos/member.h"
 #include "node/run/halt_messages.h"
+#include "node/start/beginning.h"
 #include "node/start/boot.h"
 #include "node/start/directory.h"
 #include "node/start/last_directory.h"
 #include "node/start/order.h"
 #include "node/start/probe.h"
 #include "node/start/recover.h"
-#include "node/start/restore.h"
 #include "node/takeover/takeover.h"
 #include "node/takeover/takeover_import.h"
 
@@ -93,7 +93,6 @@ static enum engine_exit enter_stage(struct starting *starting,
     }
     staged->is_join = true; // this directory only joins
     staged->is_adopt = false;
-    staged->has_removed_order = false;
     starting->former = starting->found.stored_id;
     log_line(LOG_LEVEL_INFO,
              "event=rejoining meaning=\"this node is no longer a member. With "
@@ -175,6 +174,7 @@ enum engine_exit starting_look(struct starting *starting,
     peer_facts_take_settings(&found->peer_facts, settings);
     code = code == ENGINE_EXIT_OK ? disk_facts_take_paths(found, out_error) : code;
     if (step(starting, START_LOOKED, &code, out_error) == DO_STAGE) {
+        starting->next = DO_NOTHING; // it was meant for the old files
         code = enter_stage(starting, settings, out_error);
     }
     if (starting_has(starting, WAS_STAGED)) {
@@ -264,32 +264,54 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
     return code;
 }
 
+static enum engine_exit mark_stale(const struct engine *engine, struct error *out_error)
+{
+    const int error = wal_mark_stale(&engine->files, directory_draw_id());
+    if (error != 0) {
+        (void)error_set(
+            out_error,
+            "cannot mark the data directory %s as out of date: %s. Do not start "
+            "this node with it again",
+            engine->settings->data_directory, files_strerror(error).text);
+    }
+    return error == 0 ? ENGINE_EXIT_OK : ENGINE_EXIT_DISK_FAILED;
+}
+
 /*
- * Gives the directory the content that the table has chosen: nothing, a backup, etcd's data, or a
- * cluster recovered from its own log. Other actions, such as a plain restart, change no file.
+ * The one place where a node changes its files while its log is closed: as the table has chosen, or
+ * as the last run has ended. Other actions, such as a plain restart, change no file.
  */
 static enum engine_exit
 replace_files(struct engine *engine, enum start_action action, struct error *out_error)
 {
-    if (action == DO_DISCARD) {
+    const struct files *files = &engine->files;
+    const struct wal_base *received = &engine->starting->received;
+    const char *path = engine->settings->data_directory;
+    switch ((int)action) {
+    case DO_DISCARD:
         log_line(LOG_LEVEL_INFO,
                  "event=bootstrap_abandoned meaning=\"this directory was never part of a "
                  "cluster, and is emptied\"");
-        return directory_drop(&engine->files, engine->settings->data_directory,
-                              out_error);
-    }
-    if (action == DO_RESTORE) {
+        return directory_drop(files, path, out_error);
+    case DO_RESTORE:
         order_restore(engine);
-        return directory_check(engine->settings->data_directory,
-                               datadir_settle(&engine->files, &(struct datadir_name){}),
+        return directory_check(path, datadir_settle(files, &(struct datadir_name){}),
                                out_error);
-    }
-    if (action == DO_IMPORT) {
+    case DO_IMPORT:
         return takeover_import(engine, out_error);
+    case DO_SET_ASIDE:
+        return set_aside(engine, out_error);
+    case DO_RECOVER:
+        return recover(engine, out_error);
+    case DO_TAKE_SNAPSHOT:
+        return directory_check(path, wal_adopt_base(files, received), out_error);
+    case DO_TAKE_FETCHED:
+        return takeover_import_take_fetched(engine, received->origin, out_error);
+    case DO_MARK_STALE:
+        return mark_stale(engine, out_error);
+    default:
+        return ENGINE_EXIT_OK;
     }
-    return action == DO_SET_ASIDE ? set_aside(engine, out_error)
-           : action == DO_RECOVER ? recover(engine, out_error)
-                                  : ENGINE_EXIT_OK;
 }
 
 /* Replaces the files if an earlier step asked for it, now that the log is still closed. */
@@ -368,8 +390,8 @@ enum engine_exit starting_choose_index(struct engine *engine, struct error *out_
         halt_message_misplaced(engine, &starting->found.detail);
     }
     facts_of(starting)[SELF_NO_CLOCK] =
-        !origin_has_chosen_jump(
-            takeover_origin_for_id(engine->settings, engine->recovery.base.origin)) &&
+        (!origin_has_chosen_jump(engine->recovery.base.origin) ||
+         takeover_jumps_by_clock(engine->settings)) &&
         !origin_is_clock_set(clock_wall_us());
     while ((action = step(starting, START_PLACED, &code, out_error)) == DO_ASK_PORT) {
         // No member of an earlier cluster knows a random port (Z17).
@@ -382,12 +404,13 @@ enum engine_exit starting_choose_index(struct engine *engine, struct error *out_
     return code;
 }
 
-struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t revision)
+struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t jump)
 {
-    const struct paxos_id origin =
-        takeover_origin_for_id(engine->settings, engine->recovery.base.origin);
-    return restore_draw_cluster_id(origin, engine->starting->found.source.predecessor,
-                                   revision, clock_wall_us(), directory_draw_id());
+    const struct beginning_source source = {
+        .origin = engine->recovery.base.origin,
+        .predecessor = engine->starting->found.source.predecessor,
+        .jump = takeover_jumps_by_clock(engine->settings) ? ORIGIN_JUMP_BY_CLOCK : jump};
+    return beginning_draw_id(&source, clock_wall_us(), directory_draw_id());
 }
 
 /* ---- while the node runs ---- */
@@ -406,6 +429,26 @@ static void explain_warnings(struct engine *engine, const struct start_plan *pla
     }
 }
 
+/* An empty cluster may replace a lost one (C10). False: the order has failed. */
+static bool choose_first_jump(struct engine *engine, uint64_t *out_jump)
+{
+    struct disk_facts *found = &engine->starting->found;
+    const bool has_command = found->peer_facts.order_until_ms != 0;
+    const struct beginning_order order = beginning_order_of(
+        has_command ? &found->peer_facts.order : &(struct bootstrap_order){},
+        clock_wall_us());
+    struct error why;
+    if (beginning_choose_jump(engine->settings, &order, 0, out_jump, &why)) {
+        return true;
+    }
+    (void)error_set(&found->failure,
+                    "cannot found the cluster: %s. If it replaces no other, consens "
+                    "bootstrap --bump-revision 0 needs no clock",
+                    why.text);
+    facts_of(engine->starting)[WAS_FAILURE] = true;
+    return false;
+}
+
 /* The mark goes first: after a crash it could otherwise found a second cluster. */
 static void use_mark(struct engine *engine, struct start_plan *plan)
 {
@@ -422,13 +465,12 @@ static void use_mark(struct engine *engine, struct start_plan *plan)
  * Carries out a plan while the node runs: a new cluster, an exit, or a restart so that files can be
  * replaced.
  */
-static void act(struct engine *engine, const struct start_plan *plan)
+static void act(struct engine *engine, const struct start_plan *plan, uint64_t jump)
 {
     struct starting *starting = engine->starting;
     note(engine, plan);
     if (plan->action == DO_FOUND) {
-        uint64_t revision = kv_revision(replica_state(engine->replica));
-        replica_found(engine->replica, starting_draw_cluster_id(engine, revision));
+        replica_found(engine->replica, starting_draw_cluster_id(engine, jump));
     } else if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
         struct error why;
         engine->exit_code =
@@ -480,12 +522,17 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
     if (peer_facts->uploaded_bytes > 0 && !starting_has(starting, ORDER_RESTORE)) {
         order_drop_upload(engine);
     }
+    uint64_t jump = 0;
+    if (plan.action == DO_FOUND && !starting_has(starting, DISK_RESTORED) &&
+        !choose_first_jump(engine, &jump)) {
+        plan.action = DO_NOTHING;
+    }
     use_mark(engine, &plan);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
         explain_warnings(engine, &plan);
     }
-    act(engine, &plan);
+    act(engine, &plan, jump);
 }
 
 /* The node has learned of its removal. True: server/rejoin makes it restart instead of exiting. */
@@ -495,17 +542,32 @@ bool starting_rejoins(struct starting *starting)
            DO_RESTART;
 }
 
-/*
- * Ends a run. A learner that must take another member index carries its peers' addresses into the
- * next.
- */
-void starting_end(struct engine *engine)
+/* ---- the end of a run ---- */
+
+/* What the next run must do to the files, because of the way in which this one has ended. */
+static enum start_action choose_next(const struct engine *engine)
+{
+    const struct replica *replica = engine->replica;
+    if (paxos_halt_is_stale(replica_halt(replica))) {
+        return DO_MARK_STALE;
+    }
+    if (replica_halt(replica) != PAXOS_HALT_NONE ||
+        replica_received(replica)->slot == 0) {
+        return engine->starting->next;
+    }
+    if (origin_is_one(replica_received(replica)->origin)) {
+        return takeover_import_judge(engine);
+    }
+    audit_file_note_gap(engine);
+    return DO_TAKE_SNAPSHOT;
+}
+
+/* A learner that must take another member index carries its peers' addresses into the next run. */
+static void note_new_index(struct engine *engine)
 {
     struct starting *starting = engine->starting;
     const struct replica *replica = engine->replica;
-    facts_of(starting)[WAS_RUN] = true;
-    starting->has_new_index =
-        replica != NULL && replica_halt(replica) == PAXOS_HALT_NEW_INDEX;
+    starting->has_new_index = replica_halt(replica) == PAXOS_HALT_NEW_INDEX;
     if (starting->has_new_index) {
         const struct paxos_config *config = paxos_latest_of(replica_core(replica));
         member_index_move(replica_address_book(replica), config,
@@ -514,4 +576,17 @@ void starting_end(struct engine *engine)
         member_index_complete(&engine->membership.layout.address_book, config,
                               &starting->address_book);
     }
+}
+
+bool starting_end(struct engine *engine)
+{
+    struct starting *starting = engine->starting;
+    facts_of(starting)[WAS_RUN] = true;
+    if (engine->replica == nullptr) {
+        return true;
+    }
+    note_new_index(engine);
+    starting->received = *replica_received(engine->replica);
+    starting->next = choose_next(engine);
+    return starting->next != DO_REFUSE;
 }

@@ -14,6 +14,8 @@ struct engine;
 struct starting { // begins as zero, and lasts as long as the process
     struct disk_facts found;
     enum start_action next; // is done before the log is opened
+    struct wal_base
+        received; // the peer's snapshot, for DO_TAKE_SNAPSHOT and DO_TAKE_FETCHED
     bool may_found;
     bool is_renamed;         // for the recovery of this run (Z18)
     struct settings renamed; // from then on; before, it has no nodes
@@ -46,8 +48,8 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
  * Once the log is open: fills in the members' layout. With --join=URL this may block for a while.
  */
 enum engine_exit starting_choose_index(struct engine *engine, struct error *out_error);
-/* The id for a cluster that this node founds now, from a state of that revision. */
-struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t revision);
+/* The id for a cluster that this node founds now. Only an order to begin empty has a `jump`. */
+struct paxos_id starting_draw_cluster_id(const struct engine *engine, uint64_t jump);
 /* Before the first turn of a run. */
 void starting_resume(struct engine *engine);
 /* The engine has not run for that long. */
@@ -56,7 +58,10 @@ void starting_note_gap(struct starting *starting, uint64_t gap_ms);
 void starting_watch(struct engine *engine, uint64_t now_ms);
 /* The core has found that the node is no member. True: it must restart, and not exit. */
 bool starting_rejoins(struct starting *starting);
-/* Ends a run. */
-void starting_end(struct engine *engine);
+/*
+ * Ends a run, once its log is closed. It changes no file, and only notes what the next run must do:
+ * if none follows, the node is as after a crash. False: the disk has failed, which is logged.
+ */
+[[nodiscard]] bool starting_end(struct engine *engine);
 
 #endif

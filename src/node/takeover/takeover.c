@@ -6,7 +6,6 @@
 #include "config/etcd/urls.h"
 #include "config/names.h"
 #include "engine/paxos/member.h"
-#include "engine/replica/origin.h"
 #include "node/datadir/notes.h"
 #include "node/run/members_writer.h"
 #include "node/start/directory.h"
@@ -36,13 +35,9 @@ bool takeover_may_lack_writes(const struct settings *settings)
 }
 
 /* The import has made the jump of server/bump-revision already. */
-struct paxos_id takeover_origin_for_id(const struct settings *settings,
-                                       struct paxos_id origin)
+bool takeover_jumps_by_clock(const struct settings *settings)
 {
-    return takeover_may_lack_writes(settings) && settings->jump[0] == '\0'
-               ? origin_of((struct cs_digest){.high = origin.high}, "",
-                           ORIGIN_JUMP_BY_CLOCK)
-               : origin;
+    return takeover_may_lack_writes(settings) && settings->jump[0] == '\0';
 }
 
 /* ---- the own node ---- */
@@ -374,14 +369,15 @@ static enum engine_exit choose(struct settings *settings,
         !files->is_closed && etcd_directory_has_segments(takeover->etcd.wal_path);
     facts[FILES_MOVED] = files->has_kept;
     facts[FILES_NESTED] = files->has_nested;
-    facts[FILES_IN_MEMBER] = nearby_data_is_member(settings->as_etcd.directory);
-    facts[FILES_IN_NATIVE] = nearby_data_has_node(settings->as_etcd.directory);
+    facts[FILES_NEARBY] = nearby_data_find(settings, &found.detail);
     const struct start_plan plan = start_step(&found.peer_facts.start, START_AS_ETCD, 0);
-    if (plan.action == DO_REFUSE) {
+    if (plan.reason == WHY_BESIDE_ETCD) {
         (void)error_set(&found.detail, "%s",
                         files->has_nested ? "member"
                         : files->has_snap ? "snap and wal"
                                           : "wal");
+    }
+    if (plan.action == DO_REFUSE) {
         return disk_facts_explain(&found, plan.reason, NULL, out_error);
     }
     if (plan.action == DO_TAKE_OVER || plan.action == DO_ASK_PORT) {

@@ -51,13 +51,8 @@ bool takeover_is_pending(const struct settings *settings);
 
 /* True while it takes over files that may lack writes: a restore's, or those of a forced member. */
 bool takeover_may_lack_writes(const struct settings *settings);
-/*
- * The origin for which member 0 draws the cluster's id. If writes may be lost, it is that of a
- * restore, so that no revision is issued twice (C10).
- */
-struct paxos_id takeover_origin_for_id(const struct settings *settings,
-                                       struct paxos_id origin);
-
+/* True if the cluster's id must then take the revision from the clock (C10). */
+bool takeover_jumps_by_clock(const struct settings *settings);
 /* True if the node runs under its stored name, and was started with another. */
 bool takeover_has_other_name(const struct settings *settings);
 /* Between two runs: the node takes that other name, for a new cluster. */

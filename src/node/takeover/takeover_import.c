@@ -1,9 +1,7 @@
 #include "node/takeover/takeover_import.h"
 
 #include "base/clock.h"
-#include "base/extremes.h"
 #include "base/log.h"
-#include "base/text.h"
 #include "engine/kv/records/import.h"
 #include "engine/kv/store/member_table.h"
 #include "engine/replica/takeover_order.h"
@@ -166,44 +164,26 @@ static bool fill_stage(const struct files *stage, void *context, struct error *o
             error_set(out_why, "%s", files_strerror(ENOSPC).text));
 }
 
-/* Without server/bump-revision the jump is 0 here, and the cluster's id makes any other. */
-static bool choose_jump(const struct settings *settings,
-                        uint64_t revision,
-                        uint64_t *out_jump,
-                        struct error *out_error)
-{
-    uint64_t jump_max = minus(ORIGIN_REVISION_MAX, revision);
-    if (!takeover_may_lack_writes(settings)) {
-        *out_jump = 0;
-        return true;
-    }
-    if (text_parse_u64(view_of_text(settings->jump), out_jump)) {
-        return *out_jump <= jump_max ||
-               error_set(out_error,
-                         "server/bump-revision may be at most %llu for this data, so "
-                         "that revisions stay exact in JSON",
-                         (unsigned long long)jump_max);
-    }
-    *out_jump = 0;
-    return origin_is_clock_set(clock_wall_us()) ||
-           error_set(out_error,
-                     "the clock is not set, so this data could repeat revisions. Set the "
-                     "clock, or choose a jump with CONSENS_BUMP_REVISION on all members");
-}
-
 static enum engine_exit
 write_state(struct engine *engine, struct backup *backup, struct error *out_error)
 {
     const struct takeover *takeover = engine->settings->takeover;
+    const struct beginning_order order = {.has_jump =
+                                              !takeover_may_lack_writes(engine->settings),
+                                          .wall_us = clock_wall_us()};
     uint64_t jump = 0;
-    if (!choose_jump(engine->settings, kv_revision(backup->kv), &jump, out_error)) {
+    if (!beginning_choose_jump(engine->settings, &order, kv_revision(backup->kv), &jump,
+                               out_error)) {
         return ENGINE_EXIT_SETTINGS;
     }
     if (!import_members(takeover, backup->kv, out_error)) {
         return ENGINE_EXIT_DAMAGED;
     }
     backup->head.digest = kv_import_digest(backup->kv);
-    restore_prepare(backup->kv, &backup->head, "", jump);
+    // The origin must not depend on the clock, whose jump the cluster's id makes (C14).
+    beginning_prepare(
+        backup->kv, &backup->head, "",
+        (struct origin_loss){.jump = jump == ORIGIN_JUMP_BY_CLOCK ? 0 : jump});
     backup->head.cluster_id =
         origin_of_takeover(backup->head.revision, takeover->data, backup->head.digest);
     const char *directory = engine->settings->data_directory;
@@ -271,33 +251,8 @@ enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
     return code;
 }
 
-/*
- * Switches to the snapshot fetched from the member with etcd's best log, because all founders must
- * begin with the same state. The note lets a later start keep that snapshot.
- */
-static bool adopt(struct engine *engine, const char *peer)
-{
-    const struct paxos_id origin = replica_received(engine->replica)->origin;
-    log_line(LOG_LEVEL_INFO,
-             "event=etcd_data_fetched peer=%s meaning=\"that member has "
-             "the best log of etcd\"",
-             peer);
-    struct error why;
-    int error =
-        note_write(&engine->files, NOTE_IMPORTING,
-                   takeover_rank_format_note(engine->settings->takeover, true).text);
-    error = error != 0
-                ? error
-                : restored_change_origin(&engine->files, origin, directory_draw_id());
-    if (directory_check(engine->settings->data_directory, error, &why) !=
-        ENGINE_EXIT_OK) {
-        log_message("%s" TAKEOVER_UNCHANGED, why.text);
-    }
-    return error == 0;
-}
-
-/* The cluster forms only from equal states, so a founder that adopts nothing stops all (C14). */
-bool takeover_import_adopt(struct engine *engine)
+/* The cluster forms only from equal states, so a founder that takes nothing stops all (C14). */
+enum start_action takeover_import_judge(const struct engine *engine)
 {
     const char *peer =
         replica_name(engine->replica, replica_takeover_order(engine->replica)->best);
@@ -305,21 +260,43 @@ bool takeover_import_adopt(struct engine *engine)
     enum takeover_verdict verdict = takeover_rank_compare(
         engine->settings->takeover, &engine->files, engine->replica, &why);
     if (verdict == VERDICT_AGREES) {
-        return adopt(engine, peer);
+        log_line(LOG_LEVEL_INFO,
+                 "event=etcd_data_fetched peer=%s meaning=\"that member has "
+                 "the best log of etcd\"",
+                 peer);
+        return DO_TAKE_FETCHED;
     }
     if (verdict == VERDICT_UNREADABLE) {
         log_message(
             "the data of %s cannot be compared: %s. Check the disk, and start the "
             "node again" TAKEOVER_UNCHANGED,
             peer, why.text);
-        return false;
+        return DO_REFUSE;
     }
     log_text(LOG_LEVEL_ERROR,
              "this member and %s differ in %s, which no lag explains. One of "
              "them is corrupt" TAKEOVER_UNCHANGED,
              peer, why.text);
-    engine->starting->next = DO_IMPORT; // the fetch has overwritten the own snapshot
-    return true;
+    return DO_IMPORT; // the fetch has overwritten the own snapshot
+}
+
+/* The note lets a later start keep that snapshot. */
+enum engine_exit takeover_import_take_fetched(const struct engine *engine,
+                                              struct paxos_id origin,
+                                              struct error *out_error)
+{
+    int error =
+        note_write(&engine->files, NOTE_IMPORTING,
+                   takeover_rank_format_note(engine->settings->takeover, true).text);
+    error = error != 0
+                ? error
+                : restored_change_origin(&engine->files, origin, directory_draw_id());
+    const enum engine_exit code =
+        directory_check(engine->settings->data_directory, error, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        error_add(out_error, TAKEOVER_UNCHANGED);
+    }
+    return code;
 }
 
 /* ---- the move ---- */

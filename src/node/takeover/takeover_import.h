@@ -11,15 +11,22 @@
 #define CONSENS_NODE_TAKEOVER_TAKEOVER_IMPORT_H
 
 #include "node/run/engine.h"
+#include "node/start/decision/table.h"
+
+#include <consens/paxos.h>
 
 /* Before the log is opened. It takes the step START_READ. */
 enum engine_exit takeover_import(struct engine *engine, struct error *out_error);
 
 /*
- * Once the log is closed: switches to the snapshot that it has fetched, unless the own data
- * contradicts it (C14). False: the disk has failed, which is logged.
+ * At the end of a run that has fetched a peer's snapshot: compares it with the own data (C14).
+ * DO_TAKE_FETCHED; DO_IMPORT: they differ; DO_REFUSE: the disk has failed. It logs which.
  */
-bool takeover_import_adopt(struct engine *engine);
+enum start_action takeover_import_judge(const struct engine *engine);
+/* At the start of the next run: switches to that snapshot, which has this origin. */
+enum engine_exit takeover_import_take_fetched(const struct engine *engine,
+                                              struct paxos_id origin,
+                                              struct error *out_error);
 
 /*
  * Closes the directory to etcd if the Config has START. Call it before the core can learn that

@@ -16,7 +16,7 @@
 
 // The message of a 401. Only a caller that has proved the user's credential gets it.
 #define USER_SUSPENDED                                                                   \
-    "the token's user is suspended, because the cluster was restored from a backup. An " \
+    "this user is suspended, because the cluster has gone back to earlier data. An "     \
     "administrator lets it in again with consens token confirm"
 
 #define USER_EXPIRED                                                                     \
@@ -103,7 +103,7 @@ struct user {    // views are borrowed
     bool is_https_only;   // digests.key is unused and zero
     bool is_monitor;      // may read the status, the members and the metrics
     bool is_admin;        // has every right
-    bool is_suspended;    // by a restore: its credentials are refused (U16)
+    bool is_suspended;    // after a loss of writes: its credentials are refused (U16)
     bool may_delegate;    // may manage its children (U19)
     bool was_narrowed;    // it has lost a right since it was added (U20)
     uint64_t ttl_ms;      // as it was last given; 0: no expiry of its own

@@ -53,6 +53,8 @@ struct bootstrap_report {
     // Likewise the members that it knows besides those:
     char later[BOOTSTRAP_NAMES_BYTES];
     char later_endpoints[PAXOS_MEMBERS_MAX * MEMBER_ADDRESS_BYTES];
+    uint64_t state_bytes_max; // the most data that it can hold (S9); 0: no limit
+    bool is_limit_of_disk;
     // Once its cluster has started:
     char cluster[BOOTSTRAP_ID_BYTES]; // "": it has none
     char source[BOOTSTRAP_ID_BYTES];  // of the backup from which it was restored; or ""
@@ -60,6 +62,7 @@ struct bootstrap_report {
     bool has_quorum;
     bool is_ready;
     bool is_learner;
+    uint64_t suspended; // enum kv_credentials (U16)
     // About the order:
     bool is_taken;
     bool is_busy;             // another one is under way

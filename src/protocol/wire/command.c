@@ -342,20 +342,27 @@ bool level_unpack(struct cs_view payload, uint32_t *out_level)
     return *out_level != 0;
 }
 
-void jump_pack(struct cs_buffer *out, uint64_t revision)
+void jump_pack(struct cs_buffer *out, struct jump jump)
 {
-    CHECK(revision > 0 && revision <= INT64_MAX);
-    writer_put_array(out, 1);
-    writer_put_u64(out, revision);
+    CHECK(jump.revision > 0 && jump.revision <= INT64_MAX);
+    writer_put_array(out, jump.credentials != 0 ? 2 : 1);
+    writer_put_u64(out, jump.revision);
+    if (jump.credentials != 0) {
+        writer_put_u64(out, jump.credentials);
+    }
 }
 
-bool jump_unpack(struct cs_view payload, uint64_t *out_revision)
+bool jump_unpack(struct cs_view payload, struct jump *out_jump)
 {
     struct reader reader = reader_over(payload, true);
-    (void)reader_take_array(&reader, 1, 1);
-    uint64_t revision = reader_take_u64(&reader, INT64_MAX);
-    *out_revision = reader_end(&reader) ? revision : 0;
-    return *out_revision != 0;
+    const bool suspends = reader_take_array(&reader, 1, 2) == 2;
+    const uint64_t revision = reader_take_u64(&reader, INT64_MAX);
+    const uint64_t credentials = suspends ? reader_take_u64(&reader, 2) : 0;
+    const bool is_jump =
+        reader_end(&reader) && revision != 0 && suspends == (credentials != 0);
+    *out_jump =
+        is_jump ? (struct jump){revision, (uint32_t)credentials} : (struct jump){};
+    return is_jump;
 }
 
 void capacity_pack(struct cs_buffer *out, uint64_t bytes)

@@ -60,9 +60,16 @@ bool batch_take(struct reader *reader,
 /* The payload of a slot that raises the cluster level (K3). False: it is another payload. */
 void level_pack(struct cs_buffer *out, uint32_t level);
 bool level_unpack(struct cs_view payload, uint32_t *out_level);
-/* Likewise for a slot that raises the revision to this one, after an adoption (M8). */
-void jump_pack(struct cs_buffer *out, uint64_t revision);
-bool jump_unpack(struct cs_view payload, uint64_t *out_revision);
+
+// The first entry of an adoption (M8), or of a cluster that an order has founded empty (C10).
+struct jump {
+    uint64_t revision;    // to which the state's rises
+    uint32_t credentials; // to suspend: enum kv_credentials. Any but 0 needs level 8
+};
+
+/* Likewise for a slot with a jump. */
+void jump_pack(struct cs_buffer *out, struct jump jump);
+bool jump_unpack(struct cs_view payload, struct jump *out_jump);
 /* Likewise for a slot that sets the capacity of the table of stored responses (X9). */
 void capacity_pack(struct cs_buffer *out, uint64_t bytes);
 bool capacity_unpack(struct cs_view payload, uint64_t *out_bytes);

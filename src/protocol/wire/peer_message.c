@@ -9,7 +9,8 @@
  *     entry  time_ms type digest(2) payload   only in ACCEPT_SYNC, ACCEPT and ENTRIES
  *            A Config message ends with the member info: one bin, see member_info.c
  *   CORE_CHANGED   the same, with the rest of the message's Config, its problem or its ticket
- *   CORE_ADOPTED   a Promise with is_adopted: as CORE_CHANGED, but of any generation
+ *   CORE_FLAGGED   a Promise with is_adopted, or a FORM with has_new_id: as CORE_CHANGED, but of
+ *            any generation
  *   FORWARD  from to cluster_id(2) boot sequence ballot(3) batch
  *   REFUSED  from to cluster_id(2) boot sequence status request_id...
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
@@ -176,8 +177,9 @@ start_core(struct cs_buffer *out, const struct paxos_message *message, size_t mo
 {
     CHECK(message->type >= 1 && message->type < PAXOS_MESSAGE_TYPES);
     enum wire_kind kind = core_fields_has_change(message) ? WIRE_CORE_CHANGED : WIRE_CORE;
-    if (message->type == PAXOS_PROMISE && message->promise.is_adopted != 0) {
-        kind = WIRE_CORE_ADOPTED;
+    if ((message->type == PAXOS_PROMISE && message->promise.is_adopted != 0) ||
+        (message->type == PAXOS_FORM && message->form.has_new_id != 0)) {
+        kind = WIRE_CORE_FLAGGED;
     }
     struct fields header = core_fields_of_header();
     struct fields fields = core_fields_of_type(message->type);
@@ -395,12 +397,12 @@ unpack_core(struct reader *reader, uint64_t kind, size_t left, struct wire_frame
     memset(message, 0, sizeof(*message));
     message->entries = frame->entries;
     message->type = (uint32_t)reader_take_u64(reader, PAXOS_MESSAGE_TYPES - 1);
-    if (message->type == 0 ||
-        (kind == WIRE_CORE_ADOPTED && message->type != PAXOS_PROMISE)) {
-        return WIRE_MALFORMED;
-    }
-    if (kind == WIRE_CORE_ADOPTED) {
+    if (kind == WIRE_CORE_FLAGGED && message->type == PAXOS_PROMISE) {
         message->promise.is_adopted = 1;
+    } else if (kind == WIRE_CORE_FLAGGED && message->type == PAXOS_FORM) {
+        message->form.has_new_id = 1;
+    } else if (kind == WIRE_CORE_FLAGGED || message->type == 0) {
+        return WIRE_MALFORMED;
     }
     bool is_changed = kind == WIRE_CORE_CHANGED;
     bool has_infos = message->type == PAXOS_CONFIG;
@@ -509,7 +511,7 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
     switch (kind) {
     case WIRE_CORE:
     case WIRE_CORE_CHANGED:
-    case WIRE_CORE_ADOPTED:
+    case WIRE_CORE_FLAGGED:
         frame->kind = WIRE_CORE;
         return unpack_core(reader, kind, left, frame);
     case WIRE_FORWARD:

@@ -52,9 +52,9 @@ enum wire_kind {
     WIRE_CORE_CHANGED, // a CORE whose Config has a generation above 0; it unpacks as CORE
     WIRE_RENEWED,
     WIRE_RANK, // only during a takeover
-    // The Promise of an adopted directory (M8); it unpacks as CORE. Release 0.10.0 drops it, so a
-    // leader that cannot jump never depends on that vote.
-    WIRE_CORE_ADOPTED,
+    // The Promise of an adopted directory (M8), or the FORM of a successor (C10); it unpacks as
+    // CORE. A release that would misread such a message drops it.
+    WIRE_CORE_FLAGGED,
 };
 
 /*

@@ -126,9 +126,10 @@ part_files() {
     like 'a backup needs a volume' 'needs backup.volume' "$(render --set backup.enabled=true)"
     like 'a restore by a value names the command' 'consens bootstrap --from' "$(render --set restore=keys.snapshot)"
     orders() { render "$@" | grep -c 'args: .bootstrap'; }
-    is 'only an installation with a new secret, or with the value, founds a cluster' '1 1 0 0 0' \
-        "$(orders) $(orders --set existingSecret=own,bootstrap=true) $(orders --set existingSecret=own) $(orders --set insecure=true) $(
+    is 'only an installation with a new secret founds a cluster' '1 0 0 0' \
+        "$(orders) $(orders --set existingSecret=own) $(orders --set insecure=true) $(
             orders --is-upgrade --set bootstrap=true)"
+    like 'the value bootstrap names the command' 'consens-0 -- consens bootstrap' "$(render --set existingSecret=own,bootstrap=true)"
     like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24"' "$(render -f values.yaml --set backup.keep=3)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
     like "etcd's port listens on both families" '"\[::\]:2379"' "$(render --set etcd=true)"
@@ -288,9 +289,9 @@ part_rescue() {
     helm install consens config/chart -f values.yaml --no-hooks >/dev/null
     all_wait 'in a new installation with the old secret'
     is 'which has no order' '' "$(kubectl get jobs -o name)"
-    helm uninstall consens --wait >/dev/null
-    helm install consens config/chart -f values.yaml --set bootstrap=true --wait >/dev/null
-    settles 'with the value, it founds a cluster' 3
+    inside 0 bootstrap >/dev/null
+    upgrade
+    settles 'the command founds a cluster' 3
     is 'which is empty' 'not found' "$(client app/greeting)"
 }
 

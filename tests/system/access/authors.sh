@@ -6,7 +6,7 @@
 . "$here/lib_secure.sh"
 unset CONSENS_ENDPOINTS
 cd "$work" || exit 1
-secure_cluster 1
+bump=0 secure_cluster 1
 
 root() { "$consens" "$@" --config consens.cfg 2>/dev/null; }
 as() { "$consens" "$2" --endpoints "$(url 0)" --token-file "$1.token" "${@:3}" 2>/dev/null; }

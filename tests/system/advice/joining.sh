@@ -156,7 +156,7 @@ case_a_node_without_a_name_starts_around_another() {
     ack 0 first
     end 0
     spawn_with_new_log 0 "$consens" server
-    exits 0 'holds the directories of other nodes' 'pass its --config and --node'
+    exits 0 'directly above ./consens-data/n0' 'the name that its node had'
     spawn_with_new_log 0 "$consens" server --node n0 "${own[@]}"
     has_all 0
 }

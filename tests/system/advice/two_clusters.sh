@@ -181,10 +181,10 @@ return_with_writes() { # the replica n1
 
 case_the_only_voter_runs_on_an_old_copy() {
     cluster 0
-    add_replica 1 0
     end 0
     cp -a d/n0 copy
     begin 0
+    add_replica 1 0
     ack 0 later
     stores_all 1
     end 1
@@ -193,7 +193,7 @@ case_the_only_voter_runs_on_an_old_copy() {
     begin 0
     ack 0 new
     begin 1
-    sees 1 'has dropped this node' 'may have writes that the copy lacks'
+    sees 1 'does not list this node' 'may have writes that the copy lacks'
     return_with_writes
 }
 

@@ -6,7 +6,7 @@
 . "$here/apply/lib_apply.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-secure_cluster 1 && cd "$work" || exit 1
+bump=0 secure_cluster 1 && cd "$work" || exit 1
 mkdir bin && ln -s "$consens" bin/consens && PATH=$work/bin:$PATH
 consens token add pay --write pay/ --config consens.cfg >pay.token
 consens token add prod --write prod/ --read pay/ --config consens.cfg >prod.token

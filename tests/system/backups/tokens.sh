@@ -47,10 +47,10 @@ kill_nine 0
 is "recover has the token that only the log holds" 2 "$(tokens_in recovered)"
 
 like "a restore lists the tokens that it suspends, and etcd's users" \
-    'suspended.*:   web The root token.*consens token confirm --all.*etcd.*:   ann ' "$(restore backup second | paste -sd ' ')"
+    'suspended.*:   web .*etcd.*are suspended:   ann .*The root token.*consens token confirm --all' "$(restore backup second | paste -sd ' ')"
 begin second
 is "they are refused, and the status warns" "401 401 401 1" "$(codes)$(warnings)"
-why='is suspended, because the cluster was restored.*consens token confirm'
+why='is suspended, because the cluster has gone back.*consens token confirm'
 like "HTTP says why" "$why" "$(count_with "$web")"
 like "... and so does a command" "^consens get: .*$why.*6\$" "$({ CONSENS_TOKEN=$web root get web/n; echo $?; } | paste -s)"
 like "... and etcd's API" "$why" "$(etcd kv/range -H "Authorization: $web" -d '{"key":"d2ViL24="}')"
@@ -68,7 +68,7 @@ is "HTTP needs a name and POST" "400 405 404" "$(for call in 'POST /confirm' 'DE
     echo
 done | xargs)"
 like "a missing name does not stop the others" 'gone.*updated.1$' "$({ root token confirm gone web; echo $?; } | paste -s)"
-is "nothing is left to confirm or warn of" "ok ok 0" \
+is "--all confirms the rest, and ends the warning" "updated ok 0" \
     "$(root token confirm --all) $(as_root -XPOST "$(url 0)/-/tokens/*/confirm") $(warnings)"
 is "a restored cluster has the tokens of the backup" "200 401 401 " "$(codes)"
 is "and the stored response of each user" 1 "$(count_with "$web")"

@@ -9,7 +9,7 @@ cd "$work" || exit 1
 secure_init 1
 printf 'server\n    http\n        threads = 4\n' >>consens.cfg
 with_etcd
-found_all
+bump=0 found_all
 base=https://$(etcd_address 0)
 version=${HTTP:---http1.1}
 

@@ -7,7 +7,7 @@
 # shellcheck source=tests/system/lib_examples.sh
 . "$here/lib_examples.sh"
 
-secure_cluster 1
+bump=0 secure_cluster 1
 is "a secure node is ready" 0 $?
 node=$(url 0)
 cd "$work" || exit 1

@@ -16,7 +16,6 @@ like '... with the same list' '^3 .*n1 list the nodes n1,n2,n3, but those of n3 
 down 2
 up 2
 for empty in --from --from-node; do like "an empty $empty founds nothing" '^2 .*is empty' "$(order $empty '')"; done
-like '... nor does a variable that no longer acts' '^2 .*no longer act' "$(CONSENS_RESTORE=backup order)"
 until_true 20 grep -q 'warning_begins name=bootstrap' node-0.log
 is 'the log has the reason too' 0 $?
 is 'all founders run, and still found nothing' "$(printf %032d 0)" "$(field 0 cluster_id)"
@@ -59,18 +58,12 @@ up 1
 until_true 30 is_ready 1
 is 'a node that has lost its volume joins by itself' old "$(at 1 get key)"
 
-# ---- an order on disk, a trial node, and the settings that no longer act
+# ---- an order on disk, and a trial node
 wipe 0 1 2
-CONSENS_RESTORE=backup timeout 20 "$consens" server --node n1 >out 2>&1
-like 'an empty node refuses server/restore' '^2 .*no longer act.*consens bootstrap --from' "$? $(xargs <out)"
 : >consens-data/bootstrap
 up 0 1 2
 until_true 30 all_ready
 is 'the file bootstrap founds a cluster, and goes' '0 ' "$? $(find consens-data -name bootstrap)"
-down 0
-CONSENS_RECOVER=n1:$id: start 0
-until_true 20 has_warning 0 'no longer act' && until_true 30 is_ready 0
-is 'a member only warns of server/recover' 0 $?
 down 0 1 2
 CONSENS_TRIAL=1 timeout 20 "$consens" server --node n1 >out 2>&1
 like 'a cluster is no trial' '^2 .*single node without a secret' "$? $(<out)"

@@ -2,7 +2,7 @@
 # A loopback node without a secret founds by itself, but serves no empty store in place of its data.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-cd "$work" && mkdir home a b c || exit 1
+cd "$work" && mkdir home a b c d || exit 1
 export HOME=$work/home CONSENS_LOG_SEGMENT=40M
 unset XDG_STATE_HOME
 free_ports 1
@@ -13,16 +13,13 @@ serve() { spawn_node 0 env -C "$1" "$consens" server "${@:2}" && until_true 30 i
 halt() { await_disks 0 && kill_nine 0; }
 refusal() { timeout 30 env -C "$1" "$consens" server "${@:2}" 2>&1 | tail -n 1; }
 
-serve a && halt && serve b
-is 'a store without writes is no obstacle' 404 "$(code "$(url 0)/k")"
+serve b
 put_until 0 k v >out
-like 'a second node fails on the port' 'in use' "$(refusal c)"
+like 'a second node fails on the port' 'in use' "$(refusal d)"
 halt
 advice="data in $work/b/consens-data.* --data $work/b/consens-data\. .*delete the note $note"
 like 'another working directory is refused' "$advice" "$(refusal c)"
-like '... also if it has an unwritten store' "$advice" "$(refusal a)"
-like 'so is a mistyped path' "$advice" "$(refusal b --data consens-date)"
-is '... which is not created' consens-data "$(ls b)"
+is '... and stays empty' '' "$(ls c)"
 
 serve c --data "$work/b/consens-data"
 is 'the advised path serves the data' v "$(get_until 0 k)"
@@ -35,9 +32,6 @@ halt
 serve b --data store1
 is 'a different path gives an empty store' 404 "$(code "$(url 0)/k")"
 put_until 0 k one >out && halt
-like '... and is refused in another working directory' "data in $work/b/store1" "$(refusal c --data store1)"
-serve b --data store2
-is 'another number is no typing error' 404 "$(code "$(url 0)/k")"
-put_until 0 k two >out && halt
+like '... which is not forgotten without --data' "data in $work/b/store1" "$(refusal a)"
 HOME=$work/missing serve a
 is 'a missing home stops no node, and is not created' '404 ' "$(code "$(url 0)/k") $(ls -d missing 2>/dev/null)"

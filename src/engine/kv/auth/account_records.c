@@ -69,14 +69,17 @@ uint64_t account_record_take(struct cs_view fields,
     uint64_t words[ACCOUNT_WORDS];
     struct cs_view rest = {0};
     if (!kv_record_take_mixed(fields, words, ACCOUNT_WORDS, &rest) ||
-        words[ACCOUNT_COUNT] > LIMIT_ACCOUNT_ROLES || words[ACCOUNT_NO_PASSWORD] > 1 ||
+        words[ACCOUNT_COUNT] > LIMIT_ACCOUNT_ROLES ||
+        words[ACCOUNT_FLAGS] > (ACCOUNT_HAS_NO_PASSWORD | ACCOUNT_IS_SUSPENDED) ||
         words[ACCOUNT_GENERATION] == 0 || words[ACCOUNT_GENERATION] >= GENERATION_ANY) {
         return 0;
     }
-    *out_account = (struct account){.has_no_password = words[ACCOUNT_NO_PASSWORD] == 1,
-                                    .role_count = (uint32_t)words[ACCOUNT_COUNT],
-                                    .roles = roles,
-                                    .generation = (uint32_t)words[ACCOUNT_GENERATION]};
+    *out_account = (struct account){
+        .has_no_password = (words[ACCOUNT_FLAGS] & ACCOUNT_HAS_NO_PASSWORD) != 0,
+        .is_suspended = (words[ACCOUNT_FLAGS] & ACCOUNT_IS_SUSPENDED) != 0,
+        .role_count = (uint32_t)words[ACCOUNT_COUNT],
+        .roles = roles,
+        .generation = (uint32_t)words[ACCOUNT_GENERATION]};
     bool is_valid =
         take_text(&rest, &out_account->name) && take_text(&rest, &out_account->hash);
     for (uint32_t i = 0; is_valid && i < out_account->role_count; i++) {
@@ -118,6 +121,7 @@ static bool load_account(struct kv *kv, struct cs_view fields)
     struct account account;
     uint64_t id = account_record_take(fields, roles, &account);
     bool is_valid = id != 0 && id <= kv->users.last_id &&
+                    (!account.is_suspended || kv->level >= LEVEL_SUSPENDED_ACCOUNTS) &&
                     kv_account_by_id(kv, id) == NULL &&
                     users_find_id(&kv->users, id) == NULL &&
                     kv_account_by_name(kv, account.name) == NULL;

@@ -16,10 +16,12 @@ enum account_word {
     ACCOUNT_KIND,
     ACCOUNT_ID,
     ACCOUNT_GENERATION,
-    ACCOUNT_NO_PASSWORD,
+    ACCOUNT_FLAGS,
     ACCOUNT_COUNT,
     ACCOUNT_WORDS
 };
+
+enum account_flag { ACCOUNT_HAS_NO_PASSWORD = 1, ACCOUNT_IS_SUSPENDED = 2 };
 
 enum { RECORD_LENGTH_BYTES = sizeof(uint32_t) };
 

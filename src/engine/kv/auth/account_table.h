@@ -53,6 +53,7 @@ struct accounts { // all zero: empty
     uint64_t revisions; // the auth revision minus 1
     uint64_t changes;   // kv_auth_changes()
     uint64_t count;
+    uint64_t suspended_count;
     uint64_t role_count;
     uint64_t record_bytes; // for LIMIT_ACCOUNTS_BYTES
     uint64_t bytes;        // of memory, as accounted
@@ -84,6 +85,11 @@ void accounts_remove_role(struct accounts *accounts, struct cs_view name);
 void accounts_remove(struct accounts *accounts, struct cs_view name);
 /* Adds an account under the next id of the users (U6). */
 enum auth_verdict accounts_add(struct kv *kv, const struct account *account);
+
+/* Suspends all accounts. */
+void accounts_suspend(struct accounts *accounts);
+/* As users_confirm(). */
+enum cs_status accounts_confirm(struct accounts *accounts, struct cs_view name);
 
 /* False: there never was an account or a role, so the state has no record of them. */
 bool accounts_exist(const struct accounts *accounts);

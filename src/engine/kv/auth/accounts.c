@@ -326,8 +326,10 @@ static void copy_roles(const struct accounts *accounts,
 static struct stored_account *
 copy_account(const struct accounts *accounts, const struct account *account, uint64_t id)
 {
+    const uint64_t flags = (account->has_no_password ? ACCOUNT_HAS_NO_PASSWORD : 0u) |
+                           (account->is_suspended ? ACCOUNT_IS_SUSPENDED : 0u);
     const uint64_t words[ACCOUNT_WORDS] = {KV_LATER_ACCOUNT, id, account->generation,
-                                           account->has_no_password, account->role_count};
+                                           flags, account->role_count};
     struct stored_account *copy = alloc_zeroed(1, sizeof *copy);
     copy->fields = begin_fields(words, ACCOUNT_WORDS, measure_account(account));
     copy->account = *account;
@@ -337,6 +339,7 @@ copy_account(const struct accounts *accounts, const struct account *account, uin
     copy->user.id = id;
     copy->user.name = copy->account.name;
     copy->user.account = &copy->account;
+    copy->user.is_suspended = account->is_suspended;
     copy_roles(accounts, account, copy);
     CHECK(copy->fields.capacity_bytes == copy->fields.bytes);
     return copy;
@@ -349,6 +352,7 @@ void accounts_remove(struct accounts *accounts, struct cs_view name)
     (void)RB_REMOVE(account_names, &accounts->names, stored);
     (void)RB_REMOVE(account_ids, &accounts->ids, stored);
     accounts->count--;
+    accounts->suspended_count -= stored->account.is_suspended;
     count_out(accounts, view_of_buffer(&stored->fields), stored->account.role_count);
     free((void *)stored->roles);
     free(stored->role_names);
@@ -382,6 +386,7 @@ accounts_put(struct accounts *accounts, const struct account *account, uint64_t 
     (void)RB_INSERT(account_names, &accounts->names, stored);
     (void)RB_INSERT(account_ids, &accounts->ids, stored);
     accounts->count++;
+    accounts->suspended_count += stored->account.is_suspended;
     count_in(accounts, view_of_buffer(&stored->fields), stored->account.role_count);
     return AUTH_OK;
 }
@@ -396,10 +401,54 @@ enum auth_verdict accounts_add(struct kv *kv, const struct account *account)
     }
     struct account first = *account;
     first.generation = 1;
+    first.is_suspended = false;
     uint64_t id = users_next_id(&kv->users, kv->revision);
     enum auth_verdict verdict = accounts_put(&kv->accounts, &first, id);
     kv->users.last_id = verdict == AUTH_OK ? id : kv->users.last_id;
     return verdict;
+}
+
+/* The record keeps its size, so it always fits. False: the account was like that already. */
+static bool
+set_suspended(struct accounts *accounts, struct stored_account *stored, bool is_suspended)
+{
+    struct account changed = stored->account;
+    if (changed.is_suspended == is_suspended) {
+        return false;
+    }
+    changed.is_suspended = is_suspended;
+    CHECK(accounts_put(accounts, &changed, stored->user.id) == AUTH_OK);
+    accounts->changes++;
+    return true;
+}
+
+static bool set_all_suspended(struct accounts *accounts, bool is_suspended)
+{
+    bool has_changed = false;
+    struct stored_account *next =
+        account_names_find_from(&accounts->names, view_of(nullptr, 0));
+    while (next != nullptr) {
+        struct stored_account *stored = next;
+        next = RB_NEXT(account_names, nullptr, stored);
+        has_changed |= set_suspended(accounts, stored, is_suspended);
+    }
+    return has_changed;
+}
+
+void accounts_suspend(struct accounts *accounts)
+{
+    (void)set_all_suspended(accounts, true);
+}
+
+enum cs_status accounts_confirm(struct accounts *accounts, struct cs_view name)
+{
+    if (view_is_text(name, USER_ALL_NAMES)) {
+        return set_all_suspended(accounts, false) ? CS_UPDATED : CS_OK;
+    }
+    struct stored_account *stored = account_names_find(&accounts->names, name);
+    return stored == nullptr                        ? CS_NOT_FOUND
+           : set_suspended(accounts, stored, false) ? CS_UPDATED
+                                                    : CS_OK;
 }
 
 void accounts_fini(struct accounts *accounts)

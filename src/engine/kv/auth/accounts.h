@@ -27,6 +27,7 @@ struct account {
     const struct cs_view *roles; // their names, in order; likewise
     // An import ignores the rest.
     uint32_t generation;     // of its password: from 1, and below GENERATION_ANY
+    bool is_suspended;       // until an administrator confirms it (U16)
     const struct user *user; // its id; `is_admin` stands for the role root
 };
 

@@ -305,7 +305,9 @@ static enum cs_status check_token(const struct kv *kv, const struct command *com
     const struct user *user = users_find_id(&kv->users, command->user);
     struct branches branches;
     struct missing_right missing = {0};
-    if (user == NULL) {
+    // A write may have waited for the leader whose first entry has suspended its token (M8).
+    if (user == NULL ||
+        (user_is_suspended(user) && kv->level >= LEVEL_SUSPENDED_ACCOUNTS)) {
         return CS_UNAUTHORIZED;
     }
     bool is_refused = user_may_have_lost_rights(user) &&
@@ -326,8 +328,9 @@ enum cs_status kv_check_caller(const struct kv *kv, const struct command *comman
         return CS_OK;
     }
     const struct account *account = kv_account_by_id(kv, command->user);
-    if (account == NULL || (command->generation != GENERATION_ANY &&
-                            command->generation != account->generation)) {
+    if (account == NULL || account->is_suspended ||
+        (command->generation != GENERATION_ANY &&
+         command->generation != account->generation)) {
         return CS_UNAUTHORIZED;
     }
     struct branches branches;

@@ -277,6 +277,18 @@ uint32_t token_commands_level(const struct operation *operation)
                                                       : user_level(operation->value);
 }
 
+/* A token and one of etcd's users never have the same name. */
+static enum cs_status confirm(struct kv *kv, struct cs_view name)
+{
+    const enum cs_status of_tokens = users_confirm(&kv->users, name);
+    if (kv->level < LEVEL_SUSPENDED_ACCOUNTS) {
+        return of_tokens;
+    }
+    const enum cs_status of_accounts = accounts_confirm(&kv->accounts, name);
+    return of_tokens == CS_NOT_FOUND || of_accounts == CS_UPDATED ? of_accounts
+                                                                  : of_tokens;
+}
+
 static enum cs_status apply(struct kv *kv, const struct operation *operation)
 {
     if (operation->number == OP_TOKEN_ADD) {
@@ -287,7 +299,7 @@ static enum cs_status apply(struct kv *kv, const struct operation *operation)
     }
     kv_raise_level(kv, token_commands_level(operation));
     if (operation->number == OP_TOKEN_CONFIRM) {
-        return users_confirm(&kv->users, operation->key);
+        return confirm(kv, operation->key);
     }
     return operation->number == OP_TOKEN_SET ? set_user(kv, operation)
                                              : note_uses(kv, operation->value);

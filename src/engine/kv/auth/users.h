@@ -35,7 +35,7 @@ struct users { // all zero: empty
     uint64_t count;
     uint64_t suspended_count;
     uint64_t last_id;          // the highest id ever assigned
-    uint64_t removals;         // ever; a token_set counts too
+    uint64_t removals;         // ever; a token_set and a suspension count too
     uint64_t bytes;            // of memory, as accounted
     uint64_t text_bytes;       // for LIMIT_USERS_TEXT_BYTES
     struct cs_digest sum;      // of the digests of the users' records

@@ -29,7 +29,7 @@
  *   MEMBER  2^16 + 4; etcd's cluster id, or 0; an entry (protocol/wire/member_entry.h), if any
  *   AUTH    2^16 + 5; enum auth_mode; the auth revision minus 1; the login key, or nothing
  *   ROLE    2^16 + 6; number of permissions; name; then for each: type (1), key, end
- *   ACCOUNT 2^16 + 7; id, generation, 1 for no_password, number of roles; name; hash; roles
+ *   ACCOUNT 2^16 + 7; id, generation, enum account_flag, number of roles; name; hash; roles
  *           In these two, each text has its length (4) before it, and a zero byte after it.
  *   SUSPENDED  2^16 + 8; the rest as in USER: a user that awaits its confirmation (U16)
  *   AUTHOR  2^16 + 9; its number, counted from 1; 1 for a child token; name

@@ -133,7 +133,7 @@ const struct user *callers_find_account(struct callers *callers,
             return NULL;
         }
     }
-    if (account == NULL) {
+    if (account == NULL || account->is_suspended) {
         return NULL;
     }
     set_account(callers, account, generation, out_identity);
@@ -168,12 +168,29 @@ static const char *find_lapse(const struct callers *callers, const struct user *
     return has_expired(callers, user) || awaits_time(callers, user) ? USER_EXPIRED : NULL;
 }
 
-const char *callers_find_lapse(const struct callers *callers, const struct caller *caller)
+/* The account that a certificate or a login token names, whatever its state. */
+static const struct account *find_named_account(struct callers *callers,
+                                                const struct caller *caller)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    if (caller->kind == CREDENTIAL_NAME) {
+        return kv_account_by_name(kv, caller->credential);
+    }
+    return caller_has_login(caller) &&
+                   login_tokens_find_signer(&callers->logins, caller->credential) != 0
+               ? kv_account_by_id(kv, login_claim_of(caller->credential).account)
+               : nullptr;
+}
+
+const char *callers_find_lapse(struct callers *callers, const struct caller *caller)
 {
     const struct user *user = find_token_user(callers, caller);
-    return user != NULL && callers->settings->security != SERVICE_OPEN
-               ? find_lapse(callers, user)
-               : NULL;
+    if (user != NULL) {
+        return callers->settings->security != SERVICE_OPEN ? find_lapse(callers, user)
+                                                           : NULL;
+    }
+    const struct account *account = find_named_account(callers, caller);
+    return account != nullptr && account->is_suspended ? USER_SUSPENDED : nullptr;
 }
 
 bool callers_is_undated(const struct callers *callers, const struct caller *caller)
@@ -252,11 +269,12 @@ static bool is_account_revoked(const struct callers *callers,
         return callers->settings->security == SERVICE_SECURE;
     }
     const struct account *account = kv_account_by_id(kv, identity->user);
-    if (account == NULL || identity->generation == GENERATION_ANY) {
-        return account == NULL;
+    if (account == NULL || account->is_suspended) {
+        return true;
     }
-    return identity->generation != account->generation ||
-           !login_tokens_has_signer(&callers->logins, identity->signer);
+    return identity->generation != GENERATION_ANY &&
+           (identity->generation != account->generation ||
+            !login_tokens_has_signer(&callers->logins, identity->signer));
 }
 
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity)
@@ -270,7 +288,7 @@ bool callers_is_revoked(const struct callers *callers, const struct identity *id
     }
     const struct user *user = callers_user_of(callers, identity);
     return (identity->user != 0 || identity->root != 0) &&
-           (user == NULL || has_expired(callers, user));
+           (user == NULL || user_is_suspended(user) || has_expired(callers, user));
 }
 
 /* The rights of an account count only while auth is enabled. */

@@ -84,9 +84,8 @@ static inline bool caller_has_login(const struct caller *caller)
 const struct user *callers_find_account(struct callers *callers,
                                         const struct caller *caller,
                                         struct identity *out_identity);
-/* USER_SUSPENDED (U16) or USER_EXPIRED (U18) for such a token on a secure node; else NULL. */
-const char *callers_find_lapse(const struct callers *callers,
-                               const struct caller *caller);
+/* USER_SUSPENDED (U16) or USER_EXPIRED (U18) for such a credential; else NULL. */
+const char *callers_find_lapse(struct callers *callers, const struct caller *caller);
 /* True if the token counts as expired only because the voters' clocks leave the time open. */
 bool callers_is_undated(const struct callers *callers, const struct caller *caller);
 /*

@@ -425,6 +425,12 @@ static void add_recovery_steps(const struct replica *replica,
                   "newest copy is used and later writes are lost. If a node has no "
                   "data, use consens recover instead. If a node already has --adopt, "
                   "first start it once without it");
+        advice_add_members(replica, ". Members without a vote (",
+                           member_set_of_members(replica) &
+                               ~replica_view(replica)->voters,
+                           ") may have later writes, which only a recovery from one of "
+                           "them keeps (recovery.md)",
+                           out);
         return;
     }
     advice_add_members(replica, ". Check that the volume is mounted on ",

@@ -47,9 +47,7 @@ enum cs_status health_probe(const struct replica *replica, struct error *out)
 {
     enum cs_status status = health_find_readiness(replica, out);
     uint32_t awaited = replica_awaited_voters(replica);
-    const struct kv *kv = replica_state(replica);
-    // The etcd port takes revision 1 without a write.
-    if (status == CS_OK && kv_revision(kv) <= 1 && kv_item_count(kv) == 0 &&
+    if (status == CS_OK && replica_is_unwritten(replica) &&
         paxos_news_of(replica_core(replica)).is_called) { // Z17
         (void)error_set(out,
                         "this cluster is empty, and a member of another one calls %s "

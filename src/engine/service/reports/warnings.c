@@ -411,11 +411,12 @@ uint32_t warnings_collect(const struct replica *replica,
     }
     uint64_t suspended = kv_suspended_user_count(replica_state(replica));
     if (settings->security != SERVICE_OPEN && suspended > 0) {
-        WARN(&list, "suspended",
-             "the restore has suspended %s, because the backup lacks later revocations. "
-             "See `consens token ls`, remove the revoked ones with `consens token rm "
-             "NAME`, and then run `consens token confirm --all`",
-             plural_of(suspended, "access token").text);
+        WARN(
+            &list, "suspended",
+            "a restore, a recovery or an adoption has suspended %s, because later "
+            "revocations may be lost. Repeat those for the tokens of `consens token ls`, "
+            "and for any users of etcd's API. Then run `consens token confirm --all`",
+            plural_of(suspended, "user").text);
     }
     for (uint32_t i = 0; i < NODE_STATS_WARNINGS; i++) {
         warn(&list, NAMES[i], stats->warnings[i].text);

@@ -1,5 +1,5 @@
 /*
- * facts.h - all that the decision of a start depends on (table.c). Each fact is true or false.
+ * facts.h - all that the decision of a start depends on. Each fact is true or false.
  *
  * Thread: any.
  */
@@ -11,15 +11,10 @@ enum start_fact {
     NO_FACT,
 
     /* ---- the settings ---- */
-    SET_ETCD,      // the node was started as etcd
-    SET_JOIN,      // server/join in any form, or initial-cluster-state=existing
-    SET_URL,       // ... with a URL
-    SET_WAITS,     // a secret, `insecure` or join = only: it founds nothing by itself
-    SET_REJOIN,
-    SET_ADOPT,
-    SET_FORCE,     // etcd's force-new-cluster
-    SET_NAME,      // etcd's name, if the directory has another
-    SET_REMOVED,   // server/restore or server/recover, which no longer act
+    SET_URL,       // server/join has a URL
+    SET_WAITS,     // a secret, `insecure` or server/join: it founds nothing by itself
+    SET_REJOIN,    // server/rejoin
+    SET_ADOPT,     // --adopt
 
     /* ---- the order of `consens bootstrap`, while it lasts ---- */
     ORDER_FOUNDS,   // a new cluster, empty or restored; FILES_MARK counts too
@@ -38,23 +33,63 @@ enum start_fact {
     DISK_RESTORED,   // it began with a backup or an import
     DISK_ORDERED,    // ... for an order
     DISK_SUCCESSOR,  // ... of a cluster, whose members the new one would stop
-    DISK_IMPORTING,  // ... of etcd's files, which have not all been moved yet
-    DISK_SAME,       // ... and still hold the data with which it got its Config
     DISK_LOG,        // its log or snapshot has a slot
     DISK_KEPT,       // a subdirectory has the files of an earlier cluster
-    DISK_HALTED,
+    DISK_HALTED,     // an earlier run has halted, and has noted why
     DISK_REMOVED,    // ... because its member was removed
-    DISK_TWICE,      // it is the smaller of two recoveries
+    DISK_TWICE,      // an old release has stopped it as the smaller of two recoveries
     DISK_REPLACED,   // it has stopped at its successor
     DISK_MISPLACED,  // it belongs to another node
 
     /* ---- other files ---- */
-    FILES_IN_ETCD,   // `consens server` was given a data-dir
-    FILES_IN_NATIVE, // `consens etcd` was given the data of `consens server`
-    FILES_IN_MEMBER, // ... or the folder `member` of a data-dir
-    FILES_RENAMED,   // a single node's data is there under another name
-    FILES_AROUND,    // the default directory holds only the directories of named nodes
-    FILES_ELSEWHERE, // it has no writes, but the last directory at its address has
+    FILES_NEARBY,    // the node has no data, but a directory that it may have meant has
+    FILES_MARK,      // server/data has the file `bootstrap`
+
+    /* ---- questions before the node runs ---- */
+    URL_ASKED,
+    URL_OTHER,     // another cluster responds there
+    URL_WIPED,     // ... a fellow member that has lost its disk, and serves alone
+    URL_RESTORED,  // ... one from a backup or a recovery
+    URL_SUCCESSOR, // ... a successor of this node's cluster
+    URL_STRANGE,   // this node's cluster, whose present members neither know nor call it
+    URL_ABSENT,    // ... and have none of its name
+    PORT_ASKED,
+    PORT_DIALED,   // somebody connects to the peer port, or a member of etcd's list runs
+
+    /* ---- the member index ---- */
+    SELF_ALONE,    // the node knows no other
+    INDEX_GIVEN,   // the previous run has named it (Z6)
+    SELF_FOUNDER,  // the settings list it, and it did not join later
+    SELF_FIRST,    // ... and the one that creates their Config
+    SELF_WAITS,    // it began this run without data, and founds nothing by itself
+    SELF_NO_CLOCK, // its restored cluster needs the time, but the clock is not set
+    SELF_LEARNER,  // it has heard of a cluster in which it has no vote yet
+    SELF_FOLLOWS,  // it is content with a leader
+
+    /* ---- the peers ---- */
+    PEERS_LEADER,     // of this node's cluster
+    PEERS_QUORUM,     // that, or enough voters respond to elect one
+    PEERS_EVIDENCE,   // each other voter is empty, is no newer, or is given up by name
+    PEERS_NEWER,      // a survivor has a newer log
+    PEERS_SUCCESSOR,  // a successor of this node's cluster is heard
+    PEERS_REPLACED,   // ... at a member's address
+    PEERS_SUPERSEDED, // a restored cluster has the names of too many voters (Z14)
+    PEERS_OTHER,      // another cluster replies at a member's address
+    PEERS_FORK,       // the only voter replies, on a copy from before this node joined
+    PEERS_CALL,       // another cluster has a member of this node's name
+    PEERS_OLD_LEADER, // ... and a leader, although this cluster is its successor
+    PEERS_SERVING,    // another cluster with a leader lately had a member of this name
+    PEERS_DATA,       // a node with the data of a cluster is heard
+    PEERS_WILLING,    // all other founders are empty, or have restored the same backup
+    PEERS_VOID,       // all respond without START, and one has another directory now
+
+    /* ---- only for etcd_table.c: the settings and the files ---- */
+    SET_ETCD,        // the node was started as etcd
+    SET_JOIN,        // initial-cluster-state=existing
+    SET_FORCE,       // force-new-cluster
+    SET_NAME,        // etcd's name, if the directory has another
+    DISK_IMPORTING,  // it began with etcd's files, which have not all been moved yet
+    DISK_SAME,       // ... and still hold the data with which it got its Config
     FILES_SNAP,      // etcd's `snap` is in place
     FILES_ETCD,      // that, or its `wal`
     FILES_WAL_DIR,   // its --wal-dir has segments
@@ -65,48 +100,8 @@ enum start_fact {
     FILES_ALARM,     // ... and has found the alarm CORRUPT there
     FILES_CORRUPT,   // ... which names this member
     FILES_FETCHED,   // ... and has begun to fetch a peer's data instead
-    FILES_MARK,      // server/data has the file `bootstrap`
 
-    /* ---- questions before the node runs ---- */
-    URL_ASKED,
-    URL_OTHER,     // another cluster responds there
-    URL_WIPED,     // ... a fellow member that has lost its disk, and serves alone
-    URL_RESTORED,  // ... one from a backup or a recovery
-    URL_SUCCESSOR, // ... the recovery of this node's cluster
-    URL_STRANGE,   // this node's cluster, whose present members neither know nor call it
-    URL_ABSENT,    // ... and have none of its name
-    PORT_ASKED,
-    PORT_DIALED,   // somebody connects to the peer port, or a member of etcd's list runs
-
-    /* ---- the member index ---- */
-    SELF_ALONE,    // the node knows no other
-    INDEX_GIVEN,   // the previous run has named it (Z6)
-    SELF_JOINED,   // the node came through a URL, or through etcdctl member add
-    SELF_FOUNDER,  // it is one of the nodes that the settings list
-    SELF_FIRST,    // ... and the one that creates their Config
-    SELF_WAITS,    // it began this run without data, and founds nothing by itself
-    SELF_NO_CLOCK, // its restored cluster needs the time, but the clock is not set
-    SELF_LEARNER,
-    SELF_FOLLOWS,  // it is content with a leader
-
-    /* ---- the peers ---- */
-    PEERS_LEADER,     // of this node's cluster
-    PEERS_QUORUM,     // that, or enough voters respond to elect one
-    PEERS_EVIDENCE,   // each other voter is empty, is no newer, or is given up by name
-    PEERS_NEWER,      // a survivor has a newer log
-    PEERS_SUCCESSOR,  // a recovery or restore of this node's cluster is heard
-    PEERS_REPLACED,   // ... at a member's address
-    PEERS_SUPERSEDED, // a restored cluster has the names of too many voters (Z14)
-    PEERS_OTHER,      // another cluster replies at a member's address
-    PEERS_FORK,       // a copy of the only voter replies, and has dropped this node
-    PEERS_CALL,       // another cluster has a member of this node's name
-    PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
-    PEERS_SERVING,    // another cluster with a leader lately had a member of this name
-    PEERS_DATA,       // a node with the data of a cluster is heard
-    PEERS_WILLING,    // all other founders are empty, or have restored the same backup
-    PEERS_VOID,       // all respond without START, and one has another directory now
-
-    /* ---- a takeover, while the node has no leader ---- */
+    /* ---- only for etcd_table.c: a takeover, while the node has no leader ---- */
     TAKEOVER_IMPORTED, // the node began with etcd's data, and has never followed a leader
     TAKEOVER_SPLIT,    // it has followed one, and a peer waits with a log that etcd used
     TAKEOVER_WAITING,  // a peer waits with etcd's data, and shares no Config with it

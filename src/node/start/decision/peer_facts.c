@@ -1,6 +1,6 @@
 /*
  * Reduces the settings, the Config and the peers' recent messages to the true-or-false facts on
- * which table.c decides. It also keeps the names and ids that the messages need.
+ * which the tables decide. It also keeps the names and ids that the messages need.
  */
 #include "node/start/decision/peer_facts.h"
 
@@ -22,11 +22,12 @@ void peer_facts_take_settings(struct peer_facts *known, const struct settings *s
     facts[SET_ETCD] = settings->as_etcd.is_on;
     facts[SET_JOIN] = settings->is_join;
     facts[SET_URL] = settings->join_url[0] != '\0';
-    facts[SET_WAITS] = settings->awaits_bootstrap;
+    // As etcd, a node that joins takes no order either: it founds nothing (Z15).
+    facts[SET_WAITS] =
+        settings->awaits_bootstrap || (settings->is_join && !settings->as_etcd.is_on);
     facts[SET_REJOIN] = settings->is_rejoin;
     facts[SET_ADOPT] = settings->is_adopt;
     facts[SET_FORCE] = settings->as_etcd.forces_new_cluster;
-    facts[SET_REMOVED] = settings->has_removed_order;
 }
 
 /* Tells the table how far the node's cluster has formed. */
@@ -47,9 +48,9 @@ void peer_facts_take_layout(struct peer_facts *known, const struct member_layout
 {
     bool *facts = known->start.facts;
     facts[SELF_ALONE] = mask_count(layout->members) == 1;
-    facts[SELF_JOINED] =
-        layout->address_book.infos[layout->address_book.own_index].has_joined;
-    facts[SELF_FOUNDER] = !known->settings->is_unlisted && !facts[SELF_JOINED];
+    facts[SELF_FOUNDER] =
+        !known->settings->is_unlisted &&
+        !layout->address_book.infos[layout->address_book.own_index].has_joined;
     facts[SELF_FIRST] = facts[SELF_FOUNDER] && layout->address_book.own_index == 0;
 }
 

@@ -82,28 +82,8 @@ static const struct {
     "{found}"},
 [WHY_TAKEOVER_FETCHES] = {.text = WAITS
     "and fetches the data of {best}"},
-[WHY_IN_MEMBER] = {ENGINE_EXIT_DAMAGED,
-    "{data} is the folder member of a data-dir. A new cluster there would be empty. To "
-    "serve its data, set data-dir to the directory above"},
-[WHY_IN_NATIVE] = {ENGINE_EXIT_DAMAGED,
-    "{data} holds the data of consens server, which a node that starts as etcd does not "
-    "read. A new cluster there would be empty. Run consens server on it as before, or "
-    "choose another data-dir"},
-[WHY_IN_ETCD] = {ENGINE_EXIT_DAMAGED,
-    "{detail} holds etcd's data, which consens server does not read. A new cluster "
-    "there would be empty, and clients would take all keys for deleted. To serve that "
-    "data, run consens etcd with etcd's flags. Choose another directory with --data or "
-    "server/data to restore a snapshot instead. move-from-etcd.md has both ways"},
-[WHY_RENAMED] = {ENGINE_EXIT_DAMAGED,
-    "{detail}, but {node} would begin empty in {directory}. To keep the data, give this "
-    "node that name: set CONSENS_NODE={former}, or write {former}=HOST in "
-    "CONSENS_NODES. Otherwise move the data elsewhere"},
-[WHY_ELSEWHERE] = {ENGINE_EXIT_DAMAGED,
-    "{node} would serve an empty store from {directory}, but {detail}"},
-[WHY_AROUND] = {ENGINE_EXIT_DAMAGED,
-    "{directory} holds the directories of other nodes, which would be deleted with that "
-    "of {node}. To start one of them, pass its --config and --node. Otherwise give this "
-    "node a directory of its own with --data"},
+[WHY_NEARBY] = {ENGINE_EXIT_DAMAGED,
+    "{detail}"},
 [WHY_REJOIN_UNREADABLE] = {ENGINE_EXIT_DAMAGED,
     "server/rejoin cannot tell to which cluster the data directory {directory} "
     "belonged: its superblock is damaged, or of a later release. Move it aside, and "
@@ -157,8 +137,8 @@ static const struct {
 [WHY_CALLED] = {.text =
     "a member of another cluster ({other}) calls this node by its name. " UNRELATED},
 [WHY_DROPPED_BY_COPY] = {.text =
-    "the only voter runs on a copy of its directory, and has dropped this node, which "
-    "it did not hear at its start. This node may have writes that the copy lacks: stop "
+    "the only voter runs on a copy of its directory, which does not list this node as "
+    "a member. This node may have writes that the copy lacks: stop "
     "it, and save them with consens recover FILE. To return without them, move "
     "{directory} aside, and {join}"},
 [WHY_EMPTY_ADOPTS] = {.text =
@@ -176,10 +156,6 @@ static const struct {
     "found an empty cluster, or consens bootstrap --from BACKUP to restore one"},
 [WHY_NO_CLOCK] = {ENGINE_EXIT_PORT_BUSY,
     START_NO_CLOCK ", and start the node again"},
-[WHY_REMOVED_SETTING] = {ENGINE_EXIT_SETTINGS,
-    "server/restore and server/recover (CONSENS_RESTORE, CONSENS_RECOVER) no longer act. "
-    "Remove them. To restore or recover, start the nodes without them, and run consens "
-    "bootstrap --from BACKUP or --from-node NAME"},
 [WHY_ORDER_BESIDE_RESTORE] = {.text =
     "{node} holds the data of consens snapshot restore, and forms its cluster by itself "
     "once all founders have restored that backup"},
@@ -198,8 +174,8 @@ static const struct {
     "serves. A restore would stop that cluster, and lose its later writes, so this node "
     "waits. To repair only this member, move {directory} aside, and {join}. To give up "
     "those writes, stop all other members"},
-[WHY_RESTORE_FAILED] = {ENGINE_EXIT_REFUSED,
-    "{node} cannot restore the backup: {failure}"},
+[WHY_ORDER_FAILED] = {ENGINE_EXIT_REFUSED,
+    "{node} {failure}"},
 [WHY_RECOVER_NO_DATA] = {ENGINE_EXIT_REFUSED,
     "{node} has not received its cluster's data. Name a node that has it"},
 [WHY_RECOVER_HAS_QUORUM] = {.text =

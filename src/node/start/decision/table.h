@@ -1,5 +1,5 @@
 /*
- * table.h - the decision about a node's directory: one pure step function over one table.
+ * table.h - the decision about a node's directory: one pure step function over two tables.
  *
  * Thread: any. No I/O.
  */
@@ -17,14 +17,15 @@ enum {
 };
 
 enum start_phase {     // in this order; each knows more facts
-    START_AS_ETCD = 1, // once: the settings have only the own node
+    START_AS_ETCD = 1, // once, and only as etcd: the settings have only the own node
     START_LOOKED,      // nothing is created or locked yet
-    START_LOCKED,
-    START_READ,   // etcd's files; only in an import
-    START_OPENED, // the log
-    START_PLACED,
-    START_RUNNING,
-    START_REMOVED, // the core has halted for that reason
+    START_LOCKED,      // the directory is locked
+    START_READ,        // etcd's files; only in an import
+    START_OPENED,      // the log is open
+    START_PLACED,      // the node has its index among the members
+    START_RUNNING,     // again and again, while peers and orders are heard
+    START_REMOVED,     // the core has halted for that reason
+    START_END,
 };
 
 enum start_action {
@@ -56,6 +57,10 @@ enum start_action {
     DO_RECOVER,   // ... by a cluster of one with their data
     DO_STAGE,     // run on an empty stage
     DO_COMMIT,    // replace the files by that stage
+    // No row has these. The replica has ended the last run for them:
+    DO_TAKE_SNAPSHOT, // continue from the snapshot that a peer has sent (S6)
+    DO_TAKE_FETCHED,  // ... or from the data of etcd's best log (C14)
+    DO_MARK_STALE,    // a peer has proved the directory out of date (M1)
 };
 
 struct start { // begins as zero, and lasts as long as the process
@@ -73,6 +78,7 @@ struct start_plan {
     enum start_reason warnings[START_WARNINGS]; // for the status
 };
 
+/* Asks all questions of the phase. The caller carries the plan out. */
 struct start_plan
 start_step(struct start *start, enum start_phase phase, uint64_t now_ms);
 
