@@ -15,6 +15,7 @@ BEGIN {
     }
     allowed["base_check_failed"] = 1
     allowed["__stack_chk_fail"] = 1        # -fstack-protector
+    allowed["_GLOBAL_OFFSET_TABLE_"] = 1   # -fPIC, for the constants of another object
 }
 NF == 7 {
     gsub(/ /, "")

@@ -96,6 +96,7 @@ static void no_node_begins_directly_inside_or_above_data(void **)
 {
     make_node("nodes/n1", 1);
     make("etcds/default/member/snap/db");
+    make_node("hidden/.d", 1);
     make("reset/member.old/snap/db");
     make_node("recovered/before-recovery-1", 1);
     for (int is_etcd = 0; is_etcd < 2; is_etcd++) {
@@ -106,9 +107,10 @@ static void no_node_begins_directly_inside_or_above_data(void **)
         assert_true(is_beside("etcds/default/new", is_etcd, "inside etcds/default,"));
         assert_false(is_beside("nodes/n2", is_etcd, ""));
         assert_false(is_beside("etcds/other", is_etcd, ""));
-        assert_false(
-            is_beside("reset", is_etcd, "")); // as etcd's users move its data aside
+        assert_true(is_beside("reset", is_etcd, "name it member"));
+        assert_true(is_beside("hidden", is_etcd, "above hidden/.d,"));
     }
+    assert_int_equal(rename("hidden/.d", "hidden/d"), 0); // for the cleanup
     assert_false(is_beside("recovered", false, ""));
     assert_true(is_beside("nodes/n1", true, "data of consens server"));
     assert_true(is_beside("etcds/default/member", true, "folder member"));

@@ -43,7 +43,6 @@ static void add_consequences(void)
     is[SET_JOIN] |= is[SET_URL];
     is[DISK_CONFIG] |= is[DISK_STARTED];
     is[DISK_RESTORED] |= is[DISK_ORDERED];
-    is[DISK_UNUSED] &= !is[DISK_STARTED];
     is[DISK_HALTED] |= is[DISK_REMOVED];
     is[DISK_NODE] |= is[DISK_HALTED];
     is[ORDER_STAGED] &= is[DISK_ORDERED];
@@ -214,15 +213,14 @@ static bool check_dropping(void)
         return false;
     }
     assert_false(is[DISK_STARTED] || (is[DISK_RESTORED] && !is[DISK_ORDERED]));
-    assert_true(!is[DISK_CONFIG] || is[DISK_UNUSED] ||
-                (is[PEERS_VOID] && waited_ms >= START_LISTEN_MS));
+    assert_true(!is[DISK_CONFIG] || (is[PEERS_VOID] && waited_ms >= START_LISTEN_MS));
     return true;
 }
 
 static void only_files_that_never_voted_are_dropped(void **state)
 {
     (void)state;
-    EACH(START_LOCKED, check_dropping, DISK_CONFIG, DISK_STARTED, DISK_UNUSED,
+    EACH(START_LOCKED, check_dropping, DISK_CONFIG, DISK_STARTED, DISK_NODE,
          DISK_RESTORED, DISK_ORDERED, FILES_PENDING, WAS_RUN);
     EACH(START_RUNNING, check_dropping, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
          DISK_ORDERED, ORDER_UPLOADED, SELF_FOUNDER, SELF_LEARNER, PEERS_WILLING,
@@ -377,6 +375,7 @@ static const struct remedy {
     [WHY_PARTIAL_LOG] = {"{failure}", {-FILES_PARTIAL, -RANKS_PARTIAL}},
     [WHY_CORRUPT] = {"alarm disarm", {-FILES_ALARM, -FILES_CORRUPT}},
     [WHY_FORCE_CORRUPT] = {"alarm disarm", {-FILES_ALARM, -FILES_CORRUPT}},
+    [WHY_FORCE_REMOVED] = {"start without the flag", {-SET_FORCE}},
     [WHY_NEARBY] = {"{detail}", {-FILES_NEARBY}},
     [WHY_REJOIN_UNREADABLE] = {"Move it aside", {-DISK_NODE}},
     [WHY_REMOVED] = {"{detail}", {-DISK_NODE}},
@@ -423,7 +422,7 @@ static bool check_remedies(void)
             assert_non_null(strstr(text.text, REMEDIES[reason].words));
             // Only settings of `consens server` lead to its flags.
             assert_true(strstr(text.text, "--") == NULL || is[SET_URL] ||
-                        is[SET_REJOIN] || is[WAS_STAGED]);
+                        is[SET_REJOIN] || is[WAS_STAGED] || reason == WHY_FORCE_REMOVED);
         }
         follow(&REMEDIES[reason]);
         decide(refusing_phase);

@@ -53,7 +53,7 @@ struct bootstrap {
     bool has_heard_all;   // or has waited SILENT_MS for the rest
     uint64_t state_bytes; // of the backup
     // One of these is printed after a restore, by the credentials that the nodes have suspended.
-    char *advice[KV_ALL_CREDENTIALS + 1];
+    char *advice[RESTORED_SUSPENSIONS];
 };
 
 /* ---- the backup ---- */
@@ -77,7 +77,7 @@ static int copy_stream(int stream)
     return handle;
 }
 
-static char *write_advice(const struct backup *backup, enum kv_credentials suspended)
+static char *write_advice(const struct backup *backup, enum restored_suspension suspended)
 {
     char *text = nullptr;
     size_t bytes = 0;
@@ -108,8 +108,8 @@ static int check_backup(const char *path, struct bootstrap *job, struct error *o
     if (code == CLI_OK) {
         memcpy(order->source, restore_source_of(&backup).text, sizeof order->source);
         job->state_bytes = restore_bytes_of(&backup);
-        for (size_t i = 0; i <= KV_ALL_CREDENTIALS; i++) {
-            job->advice[i] = write_advice(&backup, (enum kv_credentials)i);
+        for (size_t i = 0; i < RESTORED_SUSPENSIONS; i++) {
+            job->advice[i] = write_advice(&backup, (enum restored_suspension)i);
         }
     } else if (backup.survey != NULL) {
         etcd_info_print_misfits(backup.survey, stderr);
@@ -509,12 +509,11 @@ static void print_result(struct bootstrap *job)
 {
     const struct bootstrap_order *order = &job->founders.order;
     const char *cluster = "";
-    uint64_t suspended = KV_NO_CREDENTIALS;
+    bool has_suspended = false;
     FOUNDERS_FOREACH(node, &job->founders)
     {
         cluster = has_cluster(node) ? node->report.cluster : cluster;
-        suspended =
-            larger(suspended, smaller(node->report.suspended, KV_ALL_CREDENTIALS));
+        has_suspended |= node->report.has_suspended;
     }
     if (order->kind == BOOTSTRAP_FOUND) {
         terminal_say(stdout,
@@ -527,7 +526,7 @@ static void print_result(struct bootstrap *job)
                      "Recovered the cluster from %s, as %s. "
                      "Writes that only the lost nodes had are lost\n",
                      order->survivor, cluster);
-        if (suspended != KV_NO_CREDENTIALS) {
+        if (has_suspended) {
             terminal_say(stdout, RESTORED_USERS_SUSPENDED);
         }
     } else if (order->kind == BOOTSTRAP_RECOVER) {
@@ -537,7 +536,12 @@ static void print_result(struct bootstrap *job)
                      cluster, order->survivor);
     } else if (job->has_acted) {
         terminal_say(stdout, "Restored the backup as the cluster %s\n", cluster);
-        (void)fputs(job->advice[suspended], stdout);
+        const struct beginning_order given = beginning_order_of(order, 0);
+        const bool is_lossless = given.has_jump && given.jump == 0;
+        (void)fputs(job->advice[!has_suspended ? RESTORED_NONE
+                                : is_lossless  ? RESTORED_AS_STORED
+                                               : RESTORED_ALL],
+                    stdout);
     } else {
         terminal_say(
             stdout,
@@ -652,7 +656,7 @@ int cli_run_bootstrap(int argc, char **argv)
         (void)console_fail(argv[0], code, &error);
     }
     founders_close(&job->founders);
-    for (size_t i = 0; i <= KV_ALL_CREDENTIALS; i++) {
+    for (size_t i = 0; i < RESTORED_SUSPENSIONS; i++) {
         free(job->advice[i]);
     }
     free(job);

@@ -367,7 +367,8 @@ static bool print_forced(const struct recovery *recovery, const char *kept_name)
         (unsigned long long)recovery->replay.head.revision,
         (unsigned long long)kv_item_count(recovery->replay.kv), settings->data_directory,
         kept, describe_loss(recovery).text, next);
-    if (kv_suspended(recovery->replay.kv) != KV_NO_CREDENTIALS) {
+    if (settings_has_root_token(settings) &&
+        kv_suspended(recovery->replay.kv) != KV_NO_CREDENTIALS) {
         terminal_say(stdout, "\n" RESTORED_USERS_SUSPENDED);
     }
     return fflush(stdout) == 0 && ferror(stdout) == 0;

@@ -16,12 +16,19 @@
     "lost writes may have revoked some. The root token works. Repeat those "             \
     "revocations, and then run `consens token confirm --all`\n"
 
+enum restored_suspension { // the users that the restored cluster refuses
+    RESTORED_NONE,         // it has no secret
+    RESTORED_AS_STORED,    // those that the state has as suspended
+    RESTORED_ALL,
+    RESTORED_SUSPENSIONS,
+};
+
 /*
- * Lists the access tokens of a backup that its restore has suspended, with the commands that
- * confirm them, and etcd's users. Prints nothing if there are neither.
+ * Lists the suspended access tokens of a backup, with the commands that confirm them, and etcd's
+ * users. Prints nothing if there are neither.
  */
 void restored_users_print(const struct kv *kv,
-                          enum kv_credentials suspended,
+                          enum restored_suspension suspension,
                           FILE *stream);
 
 #endif

@@ -284,7 +284,10 @@ static int restore_file(const struct given *given, const char *path)
     progress_bar_clear(&progress);
     if (code == 0) {
         print_restored(&settings, &seed);
-        restored_users_print(backup.kv, kv_suspended(backup.kv), stdout);
+        restored_users_print(backup.kv,
+                             settings_has_root_token(&settings) ? RESTORED_AS_STORED
+                                                                : RESTORED_NONE,
+                             stdout);
     }
     if (backup.survey != NULL && code == 0) {
         etcd_info_print_omissions(backup.survey, stdout);

@@ -131,7 +131,7 @@ static int print_changes(struct history_walk *walk, uint64_t limit)
     } while (code == CLI_OK && ++count < limit && walk->cursor > 0);
     table_print(&walk->table);
     code = code != CLI_IO_ERROR ? console_flush(code) : code;
-    if (code == CLI_NOT_FOUND && walk->oldest > 1) {
+    if (code == CLI_NOT_FOUND && walk->oldest > larger(walk->first, 1)) {
         log_message(
             "consens history: the node's history begins at revision %" PRIu64 "%s",
             walk->oldest, count == 0 ? ", and the key has not existed since" : "");
@@ -140,7 +140,7 @@ static int print_changes(struct history_walk *walk, uint64_t limit)
     }
     if (code == CLI_NOT_FOUND && count == 0 && is_prefix(walk)) {
         log_message("consens history: for the keys that begin with it, add --prefix");
-    } else if (code == CLI_NOT_FOUND && walk->oldest > 1) {
+    } else if (code == CLI_NOT_FOUND && walk->oldest > larger(walk->first, 1)) {
         walk_explain_backups(walk);
     }
     return code == CLI_NOT_FOUND && count > 0 ? CLI_OK : code;

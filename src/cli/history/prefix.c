@@ -151,7 +151,7 @@ static void explain_groups(const struct history_walk *walk)
 /* Prints the newest write first, and then says what the list lacks. */
 static int print_writes(struct history_walk *walk)
 {
-    bool is_whole = walk->oldest <= larger(walk->start, 1);
+    bool is_whole = walk->oldest <= larger(larger(walk->start, walk->first), 1);
     for (size_t i = 0; i < walk->write_count; i++) {
         struct prefix_write *write = &walk->writes[i];
         const bool is_exact = write->revision > walk->oldest || walk->oldest == 1;

@@ -61,11 +61,13 @@ static uint32_t probe_operation(const struct history_walk *walk)
 }
 
 /* Each node has a history of its own, so the client then keeps to the nodes that it knows. */
-static uint64_t find_oldest(const struct history_walk *walk)
+static uint64_t find_oldest(struct history_walk *walk)
 {
     consens_client_set_discovery(walk->query.client, false);
     consens_future_t *future = walk_read_key(walk, probe_operation(walk), 1);
     const uint64_t oldest = larger(consens_future_get(future)->oldest_revision, 1);
+    const char *detail = consens_future_get(future)->detail;
+    walk->first = strstr(detail, RESPONSE_BEFORE_CLUSTER) != nullptr ? oldest : 0;
     consens_future_destroy(&future);
     return oldest;
 }
@@ -78,7 +80,8 @@ int walk_choose_node(struct history_walk *walk, struct remote *remote)
     walk->cursor = now->revision;
     consens_future_destroy(&future);
     uint64_t oldest = code == CLI_OK ? find_oldest(walk) : 0;
-    for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX && oldest > 1; i++) {
+    for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX && oldest > larger(walk->first, 1);
+         i++) {
         consens_request_t *request =
             walk_request_key(walk, probe_operation(walk), oldest - 1);
         const bool is_found =

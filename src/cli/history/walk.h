@@ -30,6 +30,7 @@ struct history_walk {
     struct cs_view key;
     uint64_t cursor;  // the revision to read next; 0: the current one
     uint64_t oldest;  // at which the walk ends; 0: not known yet
+    uint64_t first;   // of a cluster that began empty with it; 0: unknown
     uint64_t limit;   // of `writes`
     uint64_t since_s; // --since; for a key, the earliest time that was printed
     uint64_t start;   // the revision at --since; 0: no node has it

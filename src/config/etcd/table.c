@@ -210,7 +210,7 @@ const struct log_term AS_ETCD_GLOSSARY[] = {
     {"server/heartbeat", "CONSENS_HEARTBEAT"},
     {"server/http/threads", "CONSENS_HTTP_THREADS"},
     {"server/http/names", "CONSENS_HTTP_NAMES"},
-    {"consens recover", "consens recover --data-dir DIR"},
+    {"consens recover", "consens recover FILE --data-dir DIR"},
     {"consens snapshot restore", "consens snapshot restore --data-dir DIR"},
     {"consens member rm", "etcdctl member remove"},
     {"consens member ls", "etcdctl member list"},

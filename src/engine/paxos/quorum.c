@@ -48,11 +48,26 @@ uint32_t paxos_quorum_accept(uint32_t member_count)
     return member_count / 2 + 1;
 }
 
+/* A member without a vote may remember the lost original, and would end an adoption later (G2). */
+static bool has_seen_all(const struct paxos_core *core, uint32_t members)
+{
+    for (uint32_t member = 0; member < core->index_count; member++) {
+        if (mask_has(members, member) && member != core->settings.member_index &&
+            !core->peers[member].status.is_seen) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool quorum_promises(const struct paxos_core *core, uint32_t voters, uint32_t mask)
 {
     uint32_t count = mask_count(voters);
     // With --adopt any directory may have the newest log, so all must promise (M1).
     bool needs_all = core->settings.adopts && !core->has_synced;
+    if (needs_all && !has_seen_all(core, paxos_config_members(&core->config) & ~voters)) {
+        return false;
+    }
     return mask_count(voters & mask) >= (needs_all ? count : paxos_quorum_promise(count));
 }
 

@@ -18,7 +18,7 @@ enum mark : uint32_t {
 
 enum {
     START_BITS = 42,
-    REVISIONS_PER_MS = 100, // so the clock has 14 digits until 2056
+    REVISIONS_PER_MS = 100, // so the clock has at most 14 digits until 2056
     SESSION_GAP_BITS = 44,
     REVISION_BITS = 53,
     CHECK_BITS = 20,

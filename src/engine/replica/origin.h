@@ -49,7 +49,7 @@ bool origin_is_takeover(struct paxos_id id);
 /* The revision of such an origin, provided that it is within 2^31 of this one. */
 uint64_t origin_revision_near(struct paxos_id origin, uint64_t revision);
 
-/* True for an origin. False for none, and for all but one in 2^32 cluster ids. */
+/* True for an origin or PAXOS_ORIGIN_AWAITED. False for none, and for all but one in 2^32 ids. */
 bool origin_is_one(struct paxos_id id);
 /* True for an origin with a chosen jump, and for the id of its cluster. */
 bool origin_has_chosen_jump(struct paxos_id id);

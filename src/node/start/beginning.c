@@ -53,8 +53,8 @@ void beginning_prepare(struct kv *kv,
         kv_raise_level(kv, LEVEL_IMPORTS);
     }
     head->cluster_id = origin_of(head->digest, word, loss.jump);
-    // Release 0.11.0 suspends other credentials of the same file, and must stay apart.
-    head->cluster_id.low ^= 2;
+    // Founders that suspend differently must stay apart. Release 0.11.0 has 0 or 1 here.
+    head->cluster_id.low ^= 2u + kv_suspended(kv);
     head->revision = kv_revision(kv);
     head->state = kv_digest(kv);
     head->level = kv_level(kv);

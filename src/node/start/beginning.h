@@ -3,8 +3,7 @@
  * survivor's log, or etcd's files.
  *
  *   precaution                           rule   where
- *   it takes an order                    C11    the table; its DO_FOUND, DO_RESTORE, DO_RECOVER
- *                                               and DO_IMPORT are the only ways here
+ *   it takes an order                    C11    the table, or a command on a stopped node
  *   it repeats no revision               C10    beginning_choose_jump()
  *   it suspends doubtful credentials     U16    beginning_prepare()
  *   it stops the clusters it replaces    Z16    beginning_draw_id()
@@ -60,7 +59,10 @@ struct beginning_source {
     uint64_t jump;
 };
 
-/* Step 3, on member 0 when the cluster forms: its id. `random` must be random. */
+/*
+ * Step 3: the id for member 0 to give the cluster. `random` must be random. The revision rises only
+ * once the cluster has formed: in origin_enter_cluster(), or for an empty one by its first entry.
+ */
 struct paxos_id beginning_draw_id(const struct beginning_source *source,
                                   uint64_t wall_us,
                                   struct paxos_id random);

@@ -39,7 +39,6 @@ static void take_usage(bool *facts, const struct files *files)
     }
     enum datadir_usage usage = datadir_find_usage(files, &log);
     facts[DISK_STARTED] = usage == USAGE_STARTED;
-    facts[DISK_UNUSED] = usage == USAGE_NONE;
     facts[DISK_CONFIG] = usage != USAGE_NONE || log.core.config.member_count > 0;
     facts[DISK_RESTORED] = origin_is_one(log.base.origin);
 }

@@ -32,7 +32,8 @@ static const char *next_match(DIR *listing, const char *pattern, uint32_t *budge
         if (entry == NULL) {
             break;
         }
-        if (fnmatch(pattern, entry->d_name, FNM_PERIOD) == 0) {
+        if (fnmatch(pattern, entry->d_name, 0) == 0 && strcmp(entry->d_name, ".") != 0 &&
+            strcmp(entry->d_name, "..") != 0) {
             return entry->d_name;
         }
     }
@@ -67,7 +68,7 @@ static bool has_etcd_log(const char *directory)
 }
 
 /* True for the folder `member` of etcd's data-dir, before or after a takeover. */
-static bool is_member(const char *directory)
+bool nearby_data_is_member(const char *directory)
 {
     return has(directory, "snap/db") ||
            (has(directory, "snap") && has(directory, "consens/" SUPERBLOCK_NAME));
@@ -85,7 +86,7 @@ static bool is_data_dir(const char *directory)
 
 bool nearby_data_is_etcd(const char *directory)
 {
-    return is_data_dir(directory) || is_member(directory) ||
+    return is_data_dir(directory) || nearby_data_is_member(directory) ||
            has_etcd_log(path_of(directory, "wal").text) ||
            (has(directory, "db") && has(directory, "../snap/db")) ||
            has_etcd_log(directory);
@@ -146,7 +147,8 @@ static struct path parent_of(const char *directory)
     return path;
 }
 
-static bool find_child(const char *directory, struct path *out)
+/* A node that joins may have the folder `member` moved aside, as etcd's users do. */
+static bool find_child(const char *directory, bool is_join, struct path *out)
 {
     uint32_t budget = NAMES_MAX;
     DIR *listing = opendir(directory);
@@ -154,7 +156,8 @@ static bool find_child(const char *directory, struct path *out)
     do {
         name = next_match(listing, "*", &budget);
         *out = path_of(directory, name != nullptr ? name : "");
-    } while (name != nullptr && !holds_data(out->text));
+    } while (name != nullptr && !holds_data(out->text) &&
+             (is_join || !nearby_data_is_member(out->text)));
     close_listing(listing);
     return name != nullptr;
 }
@@ -173,13 +176,15 @@ static bool find_other_layout(const struct settings *settings, struct error *out
             "with --data or server/data to restore a snapshot instead. move-from-etcd.md "
             "has both ways",
             etcd);
-    } else if (settings->as_etcd.is_on && is_member(given)) {
+    } else if (settings->as_etcd.is_on && nearby_data_is_member(given)) {
         (void)error_set(
             out,
             "%s is the folder member of a data-dir. A new cluster there would "
-            "be empty. To serve its data, set data-dir to the directory above",
+            "be empty. To serve its data, set data-dir to the directory above, "
+            "in which it must have the name member",
             given);
-    } else if (settings->as_etcd.is_on && has_node_files(given)) {
+    } else if (settings->as_etcd.is_on && has_node_files(given) &&
+               !nearby_data_is_member(parent_of(given).text)) {
         (void)error_set(
             out,
             "%s holds the data of consens server, which a node that starts as "
@@ -214,6 +219,10 @@ static bool find_renamed(const struct settings *settings, struct error *out)
 
 static const char *find_remedy(const struct settings *settings, const char *found)
 {
+    if (nearby_data_is_member(found)) {
+        return "name it member, and run consens etcd with the directory above it as "
+               "the data-dir";
+    }
     if (is_data_dir(found)) {
         return settings->as_etcd.is_on ? "set data-dir to that directory"
                                        : "run consens etcd with it as the data-dir";
@@ -233,9 +242,11 @@ bool nearby_data_find(const struct settings *settings, struct error *out_why)
     }
     struct path found = parent_of(own);
     const bool is_inside =
-        holds_data(found.text) && !nearby_data_is_same(found.text, own);
+        (holds_data(found.text) || nearby_data_is_member(found.text)) &&
+        !nearby_data_is_same(found.text, own);
     // A node's earlier files are kept in its directory.
-    if (!is_inside && (has_node_files(own) || !find_child(own, &found))) {
+    if (!is_inside &&
+        (has_node_files(own) || !find_child(own, settings->is_join, &found))) {
         return false;
     }
     (void)error_set(
@@ -244,7 +255,7 @@ bool nearby_data_find(const struct settings *settings, struct error *out_why)
         "Clients would take all keys for deleted. To serve that data, %s. "
         "Otherwise give this node a directory elsewhere",
         settings->nodes[settings->node_index].name, own, is_inside ? "inside" : "above",
-        found.text, is_data_dir(found.text) ? "etcd" : "a node",
+        found.text, nearby_data_is_etcd(found.text) ? "etcd" : "a node",
         find_remedy(settings, found.text));
     return true;
 }

@@ -13,6 +13,8 @@
 /* True if both paths exist, and lead to one file or directory. */
 bool nearby_data_is_same(const char *left, const char *right);
 
+/* True for the folder `member` of a data-dir, whatever its name. */
+bool nearby_data_is_member(const char *directory);
 /* True for etcd's data directory, its folder `member`, the folders in that, and its --wal-dir. */
 bool nearby_data_is_etcd(const char *directory);
 

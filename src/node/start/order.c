@@ -175,7 +175,8 @@ static void describe_node(const struct engine *engine, struct bootstrap_report *
     memcpy(out->cluster, field_format_id(config->cluster_id).text, sizeof out->cluster);
     memcpy(out->source, found->source.backup.text, sizeof out->source);
     out->is_recovered = found->source.is_recovery;
-    out->suspended = kv_suspended(replica_state(engine->replica));
+    out->has_suspended = settings_has_root_token(engine->settings) &&
+                         kv_suspended_user_count(replica_state(engine->replica)) > 0;
     out->has_quorum = facts[PEERS_QUORUM];
     out->is_ready =
         health_is_ready(engine->replica) && !replica_must_jump(engine->replica);

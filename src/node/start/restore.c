@@ -3,6 +3,7 @@
 #include "base/extremes.h"
 #include "engine/wal/restored.h"
 #include "node/start/directory.h"
+#include "node/start/nearby_data.h"
 #include "node/start/state_file.h"
 
 #include <errno.h>
@@ -127,6 +128,14 @@ int restore_directory(const struct settings *settings,
                         "Restore on the listed nodes, and let this one join them empty",
                         settings->nodes[settings->node_index].name);
         return ENGINE_EXIT_SETTINGS;
+    }
+    if (settings->as_etcd.is_on && nearby_data_is_member(settings->as_etcd.directory)) {
+        (void)error_set(
+            out_error,
+            "%s is the folder member of a data-dir, so its node would not find "
+            "this data. Nothing was changed. Name an empty data-dir",
+            settings->as_etcd.directory);
+        return ENGINE_EXIT_DIRECTORY;
     }
     struct source_note source;
     struct files files;

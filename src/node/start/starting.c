@@ -442,8 +442,8 @@ static bool choose_first_jump(struct engine *engine, uint64_t *out_jump)
         return true;
     }
     (void)error_set(&found->failure,
-                    "cannot found the cluster: %s. If it replaces no other, consens "
-                    "bootstrap --bump-revision 0 needs no clock",
+                    "cannot found the cluster: %s. Then run consens bootstrap again. If "
+                    "it replaces no other cluster, --bump-revision 0 needs no clock",
                     why.text);
     facts_of(engine->starting)[WAS_FAILURE] = true;
     return false;

@@ -13,6 +13,10 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
+// Begins the message of a CS_CHANGES_LOST after which the history is whole: nothing precedes it.
+#define RESPONSE_BEFORE_CLUSTER                                                          \
+    "this revision precedes the cluster, which began empty at "
+
 /* The outcome of one operation on a key, or of one condition. */
 struct key_result {
     enum cs_status status;

@@ -56,7 +56,7 @@ static const struct field REPORT[] = {
     OF_REPORT(has_quorum),
     OF_REPORT(is_ready),
     OF_REPORT(is_learner),
-    OF_REPORT(suspended),
+    OF_REPORT(has_suspended),
     OF_REPORT(is_busy),
     OF_REPORT(received),
     OF_REPORT(part_bytes),

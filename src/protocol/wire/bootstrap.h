@@ -62,7 +62,7 @@ struct bootstrap_report {
     bool has_quorum;
     bool is_ready;
     bool is_learner;
-    uint64_t suspended; // enum kv_credentials (U16)
+    bool has_suspended; // credentials, which a root token can confirm (U16)
     // About the order:
     bool is_taken;
     bool is_busy;             // another one is under way

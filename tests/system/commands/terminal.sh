@@ -5,7 +5,7 @@
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
 cd "$work" || exit 1
-bump=0 secure_cluster 3 || exit 1
+secure_cluster 3 || exit 1
 export CONSENS_CONFIG=consens.cfg TERM=xterm TZ=UTC NO_COLOR=
 esc=$'\e'
 

@@ -47,7 +47,7 @@ prometheus --config.file prometheus.yml --storage.tsdb.path tsdb --web.listen-ad
     >node-prometheus.log 2>&1 &
 helpers+=($!)
 
-found_all
+bump=0 found_all
 monitor=$("$consens" token add prom --monitor --config consens.cfg 2>/dev/null)
 echo "$monitor" >token
 plain=$("$consens" token add web --write '' --all --config consens.cfg 2>/dev/null)

@@ -201,7 +201,7 @@ for i in 1 2 3; do
     until_true 20 is_healthy $i && has_no_warning $i
     is "n$i is healthy and secure, without a warning" "0 secure" "$? $(field $i security)"
     is "it has the file of the manual" "$(block '^cluster\n')" "$(grep -v '^#' "m$i/etc/consens/consens.cfg")"
-    is "its timer runs, and there is a first backup" "04:15 0" \
+    like "its timer runs, and there is a first backup" '^04:15 [0-9]{13,14}$' \
         "$(cat "m$i/run/unit/timer") $(revision_in "$(compgen -G "m$i/var/backups/consens/consens-*.snapshot" | head -n 1)")"
 done
 like "a terminal gets the manual's sentence" "$(grep -oP 'All 3 nodes[^\x60]+' "$docs/deploy.md" || echo missing)" \

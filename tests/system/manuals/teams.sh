@@ -13,7 +13,7 @@ secure_init 1
 /usr/bin/python3 "$here/relay.py" "$work/relayed" 0 0 "$proxy_port:${ports[0]}" &
 helpers+=($!)
 CONSENS_CLIENT_ADVERTISE=127.0.0.1:$closed_port start 0
-bootstrap_cluster && until_true 30 curl -sfo /dev/null "$proxy/-/ready"
+bootstrap_cluster --config consens.cfg --bump-revision 0 && until_true 30 curl -sfo /dev/null "$proxy/-/ready"
 is 'the node is ready' 0 $?
 cd "$work" || exit 1
 mkdir bin steps && ln -s "$consens" bin/consens

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A secure cluster of 0.10.0 is upgraded node by node, while a client with a token writes, renews a lease of
-# etcd's API and holds a lock. It has `join = only`. Two further clusters have kept server/restore and server/recover.
+# etcd's API and holds a lock. It has `join = only`.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -152,38 +152,3 @@ is "$release refuses a directory at level 8" 65 $?
 like '... and asks for a later release' 'release' "$out"
 start 0
 succeeds '... which opens it again' until_true 60 is_whole
-
-# ---- settings that 0.10.0 has obeyed, and that were then forgotten ----
-lose() { local i; for i; do kill_nine "$i" && rm -r "consens-data/n$((i + 1))"; done; } 2>/dev/null
-start_earlier() { consens=$earlier start_all && until_true 60 is_whole && until_true 30 has_levels '6 6 6'; }
-has_warned() { field "$1" warnings | grep -F 'server/restore and server/recover'; }
-upgrade_with() { # SETTING
-    local i cluster
-    cluster=$(field 0 cluster_id)
-    for i in 0 1 2; do
-        succeeds "$1: the cluster takes a write" cli "$earlier" root put "$1/$i" kept
-        stop $i
-        start $i
-        succeeds "... and n$((i + 1)) is upgraded" until_true 60 is_whole
-        succeeds '... and warns of the setting' until_true 30 has_warned $i
-    done
-    succeeds '... and the cluster reaches level 8' until_true 30 has_levels '8 8 8'
-    for i in 0 1 2; do
-        is "... and n$((i + 1)) has its cluster, and all writes" "$cluster saved keptkeptkept" \
-            "$(field $i cluster_id) $(as_root "$(url $i)/old") $(as_root "$(url $i)/$1/[0-2]")"
-    done
-}
-
-lose 0 1 2
-echo "    restore = \"$work/before\"" >>consens.cfg
-succeeds "$release restores a backup by its setting" start_earlier
-upgrade_with restore
-
-lose 0 1 2
-succeeds "$release restores it again" start_earlier
-sed -i "s/^    restore = .*/    recover = \"n1:$(field 0 cluster_id):\"/" consens.cfg
-lose 1 2
-stop 0
-succeeds '... and recovers from n1 by its setting' start_earlier
-like '... which has kept its old files' before-recovery-1 "$(ls consens-data/n1)"
-upgrade_with recover

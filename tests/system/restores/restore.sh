@@ -37,7 +37,7 @@ rm -r d/n1
 restore 2 file
 begin 1 --join
 begin 2 --adopt
-says "an empty directory is named" 0 '\(n1: empty directory\)\. To give up .*, stop n1,'
+says "an empty directory is named" 0 '\(n1: empty directory that waits for data\)\. To give up .*, stop n1,'
 says "and knows it" 1 'n0, n2: restored from a backup.*stop n1'
 
 kill_nine 1

@@ -16,7 +16,7 @@ export TMPDIR=$work/tmp CONSENS_SECRET=$work/secret CONSENS_ENDPOINTS=tcp://127.
 c init --secret secret >out 2>&1
 like 'without a native port' 'CONSENS_CLIENT=.*exit 4' "$(said rollback a/ --revision 1 --timeout 100ms)"
 with_etcd && start 0 CONSENS_LIMITS_HISTORY=$((8 + keys / 2000))M
-bootstrap_cluster --endpoints "$CONSENS_ENDPOINTS"
+bootstrap_cluster --endpoints "$CONSENS_ENDPOINTS" --bump-revision 0
 until_true 30 c put a/changed old >out 2>&1
 is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" --values 2>err | head -1)"
 

@@ -50,7 +50,7 @@ etcd_flags_found_nothing_in_the_data_of_a_server() {
     mkdir -p d-aside/n0/before-recovery-1
     for directory in d d/n0 d-aside; do
         timeout 20 "$consens" etcd --data-dir $directory --listen-client-urls "$(url 0)" --listen-peer-urls "$(url 1)" 2>out
-        like "consens etcd founds nothing in $directory" '^65 .*holds the data of consens server' "$? $(tail -n 1 out)"
+        like "consens etcd founds nothing in $directory" '^65 .*holds the data of (consens server|a node)' "$? $(tail -n 1 out)"
     done
 }
 

@@ -41,12 +41,15 @@ until_true 30 is_ready 0 && put_until 0 k old >out
 named 1 --data replica --join="$(url 0)" --replica
 until_true 30 is_ready 1
 await_disks 0 && kill_nine 0 && cp -a voter copy && named 0 --data voter
-until_true 30 is_ready 0 && put_until 0 k new >out
+until_true 30 is_ready 0 && until_true 30 is_ready 1
 for i in 0 1; do kill_nine "$i"; done
 named 0 --data copy
-until_true 20 has_warning 0 '--adopt.*Members without a vote \(n1\) may have later writes'
+until_true 20 has_warning 0 'Members without a vote \(n1\) may have later writes.*--adopt'
 is 'a copy that lists a replica waits' 503 "$(code "$(url 0)/k?timeout=5s")"
 kill_nine 0
 named 0 --data copy --adopt
-until_true 30 is_ready 0
-is '... for --adopt, and keeps that member' 'old 2' "$(get_until 0 k) $(body_of 0 /-/members | grep -o '"name":"n[01]"' | sort -u | wc -l)"
+until_true 20 has_warning 0 'n1 cannot be reached'
+is '... and so does its adoption, which that replica could end later' 503 "$(code "$(url 0)/k?timeout=1s")"
+named 1 --data replica --join="$(url 0)" --replica --adopt
+until_true 30 is_ready 0 && until_true 30 is_ready 1
+is 'both serve once all are adopted' 'created old' "$(put_until 0 j v) $(get_until 1 k)"

@@ -102,6 +102,7 @@ node 0 --config both.cfg
 is_quiet 'and no longer warns' 0
 
 kill_nine 1
+rm -r "$XDG_STATE_HOME/consens" # it names the directory that this address had
 start 1 CLUSTER=
 is_quiet 'a node without settings runs alone' 1
 soon 'and stores its members' has_members "consens-data-${ports[1]}"

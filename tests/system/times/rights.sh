@@ -7,7 +7,7 @@
 root() { "$consens" "$@" --config consens.cfg; }
 reader() { root "$@" --token-file reader.token; }
 reads_now() { [ "$(reader get app/color --at 0s 2>err)" = blue ]; }
-bump=0 secure_cluster 1
+secure_cluster 1
 root token add reader --read app/ --timeout 30s >reader.token
 root put secret 1 --quiet
 root put app/color blue --quiet

@@ -392,12 +392,18 @@ bool advice_add_recovery(const struct replica *replica, struct error *out)
     if (origin_is_successor(paxos_news_of(core).foreign_id, config->cluster_id)) {
         return false;
     }
-    error_add(
-        out,
-        "needed only if most voters have lost their data for good. Writes that only "
-        "lost disks or stopped replicas have are lost. To recover from this node, run "
-        "consens bootstrap --from-node %s (recovery.md)",
-        replica_own_name(replica));
+    error_add(out,
+              "needed only if most voters have lost their data for good. Writes that "
+              "only lost disks or stopped replicas have are lost. ");
+    if (replica_settings_of(replica)->needs_entry) { // it runs as etcd
+        error_add(out, "To recover from this node, restart it with force-new-cluster "
+                       "(as-etcd.md)");
+    } else {
+        error_add(out,
+                  "To recover from this node, run consens bootstrap --from-node %s "
+                  "(recovery.md)",
+                  replica_own_name(replica));
+    }
     return true;
 }
 
@@ -420,17 +426,15 @@ static void add_recovery_steps(const struct replica *replica,
     bool are_most_copies =
         count - mask_count(survey->members[COPY]) < paxos_quorum_promise(count);
     if (have_data && are_most_copies) {
+        advice_add_members(
+            replica, ". Members without a vote (",
+            member_set_of_members(replica) & ~replica_view(replica)->voters,
+            ") may have later writes, which only a recovery from them keeps", out);
         error_add(out,
                   ". If the originals are lost, start all nodes with --adopt: the "
                   "newest copy is used and later writes are lost. If a node has no "
                   "data, use consens recover instead. If a node already has --adopt, "
                   "first start it once without it");
-        advice_add_members(replica, ". Members without a vote (",
-                           member_set_of_members(replica) &
-                               ~replica_view(replica)->voters,
-                           ") may have later writes, which only a recovery from one of "
-                           "them keeps (recovery.md)",
-                           out);
         return;
     }
     advice_add_members(replica, ". Check that the volume is mounted on ",

@@ -185,7 +185,8 @@ static void add_starting(const struct replica *replica, struct error *out)
     } else if (replica_settings_of(replica)->core.adopts) {
         error_add(out,
                   "%s was started with --adopt and must first contact all other nodes. "
-                  "If its data directory is not a copy, start it without --adopt",
+                  "If its data directory is not a copy, start it without --adopt. If "
+                  "another node is lost for good, recover instead (recovery.md)",
                   own);
     } else {
         uint32_t others =

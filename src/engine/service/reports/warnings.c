@@ -410,12 +410,16 @@ uint32_t warnings_collect(const struct replica *replica,
                    "without a secret and without this warning, remove all tokens first");
     }
     uint64_t suspended = kv_suspended_user_count(replica_state(replica));
-    if (settings->security != SERVICE_OPEN && suspended > 0) {
+    // Without a secret, tokens count for nothing, but etcd's users do.
+    if (settings->security != SERVICE_OPEN
+            ? suspended > 0
+            : kv_suspended(replica_state(replica)) == KV_ALL_CREDENTIALS) {
         WARN(
             &list, "suspended",
             "a restore, a recovery or an adoption has suspended %s, because later "
             "revocations may be lost. Repeat those for the tokens of `consens token ls`, "
-            "and for any users of etcd's API. Then run `consens token confirm --all`",
+            "and for any users of etcd's API. Then run `consens token confirm --all` "
+            "with the cluster's secret",
             plural_of(suspended, "user").text);
     }
     for (uint32_t i = 0; i < NODE_STATS_WARNINGS; i++) {

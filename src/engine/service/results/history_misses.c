@@ -76,12 +76,19 @@ enum cs_status history_misses_refuse_skipped(const struct kv *kv,
                                              uint64_t revision,
                                              struct error *out_why)
 {
-    (void)error_set(
-        out_why,
-        "revision %llu belongs to lost data, or to none: the cluster skipped it at its "
-        "founding, or when it continued from an older copy. Name a revision from before "
-        "that copy, or from %llu on",
-        (unsigned long long)revision, (unsigned long long)kv_history(kv)->jump_end);
+    const struct history *history = kv_history(kv);
+    const uint64_t first = history_find_after(history, 0);
+    if (history->floor == 0 &&
+        (first == history->end || history_revision(history, first) > history->jump_end)) {
+        (void)error_set(out_why, RESPONSE_BEFORE_CLUSTER "%llu. Name one from there on",
+                        (unsigned long long)history->jump_end);
+        return CS_CHANGES_LOST;
+    }
+    (void)error_set(out_why,
+                    "revision %llu belongs to lost data: the cluster has continued from "
+                    "an older copy, and skipped it. Name a revision from before that "
+                    "copy, or from %llu on",
+                    (unsigned long long)revision, (unsigned long long)history->jump_end);
     return CS_CHANGES_LOST;
 }
 

@@ -31,6 +31,8 @@ const struct start_row START_ETCD_TABLE[] = {
     {ELSE, DO_LIST},
 
 {.phase = START_LOCKED}, // Are etcd's files imported now? (C13)
+    // The cluster that has removed this member may still serve.
+    {IF(DISK_REMOVED, SET_FORCE), REFUSE(FORCE_REMOVED)},
     // The flag would make a second successor of a cluster that has one (Z16).
     {IF(DISK_REPLACED, SET_FORCE), REFUSE(REPLACED)},
     // etcd may have run since the last process, but not during this one, which holds its lock.
@@ -47,7 +49,8 @@ const struct start_row START_ETCD_TABLE[] = {
     {ELSE, DO_IMPORT},
 
 {.phase = START_PLACED}, // Has an empty node that joins anybody to ask? (Z15)
-    {IF(SET_JOIN, SELF_ALONE, -DISK_CONFIG, -DISK_RESTORED), REFUSE(EXISTING_ALONE)},
+    {IF(SET_JOIN, SELF_ALONE, -DISK_CONFIG, -DISK_RESTORED, -WAS_STAGED),
+     REFUSE(EXISTING_ALONE)},
 
 {.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does force-new-cluster act? (Z18)
     {IF(-SET_FORCE)},

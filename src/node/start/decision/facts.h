@@ -29,13 +29,12 @@ enum start_fact {
     DISK_READABLE,   // ... that is valid
     DISK_CONFIG,     // it has a Config, or may have one
     DISK_STARTED,    // ... with START, so it may have voted
-    DISK_UNUSED,     // no cluster can start with it unless it runs again
     DISK_RESTORED,   // it began with a backup or an import
     DISK_ORDERED,    // ... for an order
     DISK_SUCCESSOR,  // ... of a cluster, whose members the new one would stop
     DISK_LOG,        // its log or snapshot has a slot
     DISK_KEPT,       // a subdirectory has the files of an earlier cluster
-    DISK_HALTED,     // an earlier run has halted, and has noted why
+    DISK_HALTED,     // an earlier run has halted, and has left the note `halted`
     DISK_REMOVED,    // ... because its member was removed
     DISK_TWICE,      // an old release has stopped it as the smaller of two recoveries
     DISK_REPLACED,   // it has stopped at its successor
@@ -61,7 +60,7 @@ enum start_fact {
     INDEX_GIVEN,   // the previous run has named it (Z6)
     SELF_FOUNDER,  // the settings list it, and it did not join later
     SELF_FIRST,    // ... and the one that creates their Config
-    SELF_WAITS,    // it began this run without data, and founds nothing by itself
+    SELF_WAITS,    // it began this run without a cluster, and founds nothing by itself
     SELF_NO_CLOCK, // its restored cluster needs the time, but the clock is not set
     SELF_LEARNER,  // it has heard of a cluster in which it has no vote yet
     SELF_FOLLOWS,  // it is content with a leader
@@ -121,7 +120,7 @@ enum start_fact {
     WAS_RUN,       // this is a restart within the process
     WAS_EMPTY,     // it began without data, and was free to found a cluster
     WAS_FORCED,    // the cluster has had a quorum with force-new-cluster; also a note
-    WAS_MEMBER,    // so a removal is meant for this process
+    WAS_MEMBER,    // or it began empty, so a removal is meant for this process
     WAS_DROPPED,   // the node has found that it is no member
     WAS_STAGED,    // it runs on an empty stage until it is admitted (Z14)
     WAS_FAILURE,   // the order, or force-new-cluster, has failed

@@ -41,6 +41,10 @@ static const struct {
     "Use the flag on another member; writes that it had not received are lost. To "
     "keep this data all the same, first start etcd with the flag, and run etcdctl "
     "alarm disarm"},
+[WHY_FORCE_REMOVED] = {ENGINE_EXIT_DAMAGED,
+    "force-new-cluster is refused, because this member was removed from its cluster. Use "
+    "the flag on one that stayed. If no other disk is left, run consens recover --force "
+    "--data-dir {data}, and start without the flag; later writes are lost"},
 [WHY_TAKEOVER_LEFT] = {.text =
     "{node} has taken over from etcd, but has not served, and other members have "
     "imported again. Their data may be newer, so do not recover from this node: stop "

@@ -13,7 +13,7 @@ enum engine_exit { // exit codes of the process, as in sysexits.h
     ENGINE_EXIT_REFUSED = 1,      // a node that started as etcd may not join (Z15)
     ENGINE_EXIT_SETTINGS = 2,     // they must be corrected
     ENGINE_EXIT_DAMAGED = 65,     // EX_DATAERR: a restart does not help
-    ENGINE_EXIT_PORT_BUSY = 69,   // EX_UNAVAILABLE
+    ENGINE_EXIT_PORT_BUSY = 69,   // EX_UNAVAILABLE; also an unset clock at a restore
     ENGINE_EXIT_OS_ERROR = 71,    // EX_OSERR: out of memory, files, sockets or threads
     ENGINE_EXIT_DIRECTORY = 73,   // EX_CANTCREAT: unusable, or locked by another process
     ENGINE_EXIT_DISK_FAILED = 74, // EX_IOERR
@@ -44,6 +44,7 @@ enum start_reason {
     WHY_PARTIAL_LOG,
     WHY_CORRUPT,
     WHY_FORCE_CORRUPT,
+    WHY_FORCE_REMOVED,
     WHY_TAKEOVER_LEFT,
     WHY_TAKEOVER_SPLIT,
     WHY_TAKEOVER_FORMED,

@@ -7,9 +7,9 @@
  * - A row has an action (table.h), a message (reasons.c), both or neither. With neither, it only
  *   keeps the rows below it from answering.
  * - A row acts once it has been the answer for `wait` ms. Meanwhile its message is a warning.
- *   When it acts, it also `sets` or clears a fact of the process's memory.
- * - Of several questions of a phase, the first with an action decides, unless a later one refuses.
- *   The last with a message gives the warning of its kind.
+ *   When it acts, it also `sets` a fact: for this run, or with WAS_* for the whole process.
+ * - Of several questions of a phase, the first refusal decides, or else the first action. The last
+ *   with a message gives the warning of its kind.
  *
  * Thread: any.
  */
@@ -28,7 +28,7 @@ struct start_row {
     enum start_action action;
     enum start_reason reason;
     uint32_t wait;
-    int16_t sets;           // a fact of the memory
+    int16_t sets;
     enum start_phase phase; // only in the head of a question; START_END ends the table
     enum start_warning warning; // only in the head of a question
 };

@@ -58,10 +58,11 @@ static struct start_timer *ask(struct start *start,
         }
         CHECK(timer < start->timers + START_QUESTIONS_MAX);
         if (is_due(timer++, row, start->step_ms) &&
-            (plan->action == DO_NOTHING || row->action == DO_REFUSE)) {
+            (plan->action == DO_NOTHING ||
+             (row->action == DO_REFUSE && plan->action != DO_REFUSE))) {
             plan->action = row->action;
             plan->reason = row->reason;
-            start->facts[row->sets < 0 ? -row->sets : row->sets] = row->sets > 0;
+            start->facts[row->sets] = row->sets != NO_FACT;
         }
     }
     return timer;

@@ -11,7 +11,7 @@ enum {
     CALL = 1300
 }; // ms; a running member dials within 220, and then calls once a second
 
-#define BY_COMMAND DISK_RESTORED, -DISK_ORDERED
+#define OFFLINE    DISK_RESTORED, -DISK_ORDERED // by `consens snapshot restore`
 #define MAY_REJOIN SET_REJOIN, -WAS_MEMBER, -WAS_STAGED
 
 // clang-format off
@@ -35,7 +35,7 @@ const struct start_row START_TABLE[] = {
     // A replaced member runs only if server/rejoin can lead it into the successor (Z16).
     {IF(DISK_REPLACED, -SET_REJOIN), REFUSE(REPLACED)},
     // The order for a restore has ended with the last process.
-    {IF(DISK_ORDERED, DISK_UNUSED, -DISK_CONFIG, -WAS_RUN), DO_DISCARD},
+    {IF(DISK_ORDERED, DISK_NODE, -DISK_CONFIG, -WAS_RUN), DO_DISCARD},
 
 {.phase = START_OPENED}, // Does the URL of --join fit? For a member it may be dead.
     {IF(-SET_URL)},
@@ -75,13 +75,13 @@ const struct start_row START_TABLE[] = {
 {.phase = START_RUNNING, WARNING_OF_BOOTSTRAP}, // Does an order found a cluster? (C11)
     {IF(DISK_STARTED)},
     // A successor would stop a cluster that serves, and hide its later writes (Z16).
-    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, PEERS_SERVING),
+    {IF(OFFLINE, DISK_SUCCESSOR, -DISK_CONFIG, PEERS_SERVING),
      WARN(RESTORE_BESIDE_LEADER)},
-    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG, ORDER_FOUNDS), DO_FOUND,
+    {IF(OFFLINE, DISK_SUCCESSOR, -DISK_CONFIG, ORDER_FOUNDS), DO_FOUND,
      WHY_ORDER_BESIDE_RESTORE, CALL},
-    {IF(BY_COMMAND, DISK_SUCCESSOR, -DISK_CONFIG), DO_FOUND, .wait = CALL},
-    {IF(BY_COMMAND, ORDER_FOUNDS), WARN(ORDER_BESIDE_RESTORE)},
-    {IF(BY_COMMAND)},
+    {IF(OFFLINE, DISK_SUCCESSOR, -DISK_CONFIG), DO_FOUND, .wait = CALL},
+    {IF(OFFLINE, ORDER_FOUNDS), WARN(ORDER_BESIDE_RESTORE)},
+    {IF(OFFLINE)},
     // A Config that names a lost directory never starts. START would have come by then (C8).
     {IF(DISK_CONFIG, PEERS_VOID), DO_DISCARD, .wait = LISTEN},
     {IF(DISK_CONFIG)},
@@ -141,19 +141,22 @@ const struct start_row START_TABLE[] = {
     {IF(PORT_DIALED, -DISK_CONFIG, -DISK_RESTORED), DO_RESTART, .wait = LISTEN},
 
 {.phase = START_RUNNING}, // Does it rejoin? (Z14)
-    // It has no log and no vote yet, so the cluster does not notice the restart.
+    // It has no log and no vote yet, so the cluster does not notice the restart. The Config may
+    // not be durable yet: commit_stage() checks that.
     {IF(WAS_STAGED, DISK_CONFIG), DO_COMMIT, .sets = WAS_MEMBER},
     {IF(WAS_STAGED)},
     // A node that is no member restarts on a stage.
     {IF(WAS_DROPPED), DO_RESTART},
-    // From here on, a removal is meant for this process, which must not undo it.
+    // Once it has followed a leader, or has begun empty, a removal is meant for this process,
+    // which must not undo it.
     {IF(SELF_FOLLOWS), .sets = WAS_MEMBER},
     {IF(-DISK_CONFIG), .sets = WAS_MEMBER},
     // A restored cluster has taken so many voters that the old one needs this vote no more.
     {IF(SET_REJOIN, PEERS_SUPERSEDED), DO_RESTART, .sets = WAS_DROPPED},
 
 {.phase = START_REMOVED}, // Does a removed node apply again? (Z14)
-    // The removal was that of an earlier process, whose volume this one has inherited.
+    // The removal was that of an earlier process, whose volume this one has inherited. The next
+    // run then begins on a stage (START_LOOKED).
     {IF(MAY_REJOIN), DO_RESTART, .sets = WAS_DROPPED},
 
 {.phase = START_END},
