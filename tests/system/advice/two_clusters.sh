@@ -112,7 +112,7 @@ case_two_recoveries_serve() { # both have gained members, and n0 then dials the 
     begin 1
     ready 1
     prints 'belong to two different clusters, so nothing was changed' bootstrap
-    sees 0 'another cluster' 'Otherwise one has replaced the other'
+    sees 0 'two clusters serve' 'that it has replaced'
     give_up 0 1
 }
 

@@ -51,7 +51,7 @@ up 0 2
 like 'a recovered cluster is recovered again, beside empty nodes' '^0 .*Recovered the cluster' "$(order --from-node n2)"
 is '... and all three vote when the command returns' 3 "$("$consens" member ls | grep -c ' voter')"
 next=$(revision_of_write)
-below 'by default, the revision follows the clock' "$next" $((issued + 10 ** 12))
+below 'by default, the revision follows the clock' "$next" $((issued + 10 ** 5))
 below '... and has at most 14 digits' $((10 ** 14)) "$next"
 
 # Two members that no settings list survive three that are lost.
