@@ -707,7 +707,7 @@ CONSENS_API void consens_request_set_exact(consens_request_t *request);
  * With this option it ends with CONSENS_CHANGES_LOST instead. */
 CONSENS_API void consens_request_set_every(consens_request_t *request);
 /* A watch that resumes or falls behind gets a SKIPPED even if the node retains the changes. This
- * suits a cache. It needs nodes of release 0.11.0, and has no effect with the option above. */
+ * suits a cache. It has no effect with the option above. */
 CONSENS_API void consens_request_set_latest(consens_request_t *request);
 
 enum consens_event_kind { // the values are stable; ignore unknown kinds

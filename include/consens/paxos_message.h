@@ -115,11 +115,11 @@ enum paxos_message_type {
     PAXOS_FETCH,
     PAXOS_ENTRIES,
     PAXOS_HANDOVER,
-    PAXOS_PREPARE_MEMBERS, // a PREPARE of release 0.10.0; only received
-    PAXOS_MEMBERS,         // shows which directory replies at an address (Z6)
-    PAXOS_OFFER,           // the slots of a FETCH remain only in a snapshot (S6)
-    PAXOS_CONFIG,          // the sender's Config, or its application to join (Z5)
-    PAXOS_CHANGE,          // asks the leader to change a member (Z6)
+    PAXOS_UNUSED,  // keeps the following numbers
+    PAXOS_MEMBERS, // shows which directory replies at an address (Z6)
+    PAXOS_OFFER,   // the slots of a FETCH remain only in a snapshot (S6)
+    PAXOS_CONFIG,  // the sender's Config, or its application to join (Z5)
+    PAXOS_CHANGE,  // asks the leader to change a member (Z6)
     PAXOS_CHANGE_REPLY,
     PAXOS_MESSAGE_TYPES,
 };
@@ -191,7 +191,6 @@ struct paxos_prepare {
     cs_slot decided;
     struct paxos_ballot accepted;
     cs_slot length;
-    struct paxos_config config; // PREPARE_MEMBERS
 };
 
 struct paxos_members {

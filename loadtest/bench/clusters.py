@@ -251,8 +251,8 @@ class SecureConsens(Consens):
     def await_leader(self) -> None:
         if not self.access:
             token = self.directory / "token"
-            partial = ["--partial"] * ("--partial" in run(self.program, "help", "token"))  # 0.10.0 lacks the option
-            token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", *partial, *self.config))
+            token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", "--partial",
+                                 *self.config))
             self.access = ["--token-file", token, "--ca", self.directory / "ca.pem"]
         run(self.program, "leader", f"n{self.leader + 1}", *self.config)
 

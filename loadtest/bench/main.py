@@ -38,7 +38,6 @@ from tails import BULK_ROOM_BYTES, has_room_for_bulk
 from turns import Tally
 from waits import REPEATS, SYNC_REPEATS
 
-LAST_RELEASE = "f8d4873"  # 0.10.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 ALLOWS_NO_LTO = "LTO=0" in os.environ.get("MAKEFLAGS", "").split()  # make's command line, not an exported variable
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
@@ -128,7 +127,7 @@ class Builds(dict[str, Path]):
 
     def __missing__(self, system: str) -> Path:
         self[system] = Path(os.environ.get("EARLIER_BUILD") or Path(subprocess.check_output(
-            [ROOT / "tests/released/build.sh", LAST_RELEASE, "release"], text=True).strip()).parent).resolve()
+            [ROOT / "tests/released/last.sh", "program", "release"], text=True).strip()).parent).resolve()
         return require_lto(self[system], "Remove that build")
 
 

@@ -364,7 +364,7 @@ def sync(*rests_s: float) -> Timer:
 
         (directory := store.directory / fresh_name("sync") / "files").mkdir(parents=True)
         with new_names(directory, directory.parent) as events, \
-                store.running(store.program, "sync", "seen/", directory):  # 0.10.0 replaces the directory
+                store.running(store.program, "sync", "seen/", directory):
             return time_effect(store, events, has_arrived, *rests_s)
     return timer
 

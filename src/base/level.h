@@ -10,33 +10,17 @@
 #ifndef CONSENS_BASE_LEVEL_H
 #define CONSENS_BASE_LEVEL_H
 
-#define RELEASE_VERSION "0.11.0"
-// A rolling upgrade starts from this release or a later one.
-#define RELEASE_OLDEST_PEER "0.10.0"
+#define RELEASE_VERSION "0.12.0"
+// The last release. A rolling upgrade starts from it, at LEVEL_BASE.
+#define RELEASE_OLDEST_PEER "0.11.0"
 
 enum {
-    LEVEL_BASE = 6, // every member supports it, and no new command is logged below it
+    LEVEL_BASE = 7, // every member supports it, and no new command is logged below it
     LEVEL_OWN = 8,  // the highest level that this release supports
 };
 
 // These features wait until every member supports their level.
 enum {
-    // A put that brings back a deleted key with the rest of its TTL, and a delete with no_cascade.
-    LEVEL_UNDO = 7,
-    // The operation erase, which removes a key's old values from every node's history.
-    LEVEL_ERASE = 7,
-    // Access tokens that a restore has suspended, and the operation that confirms them.
-    LEVEL_SUSPENDED_TOKENS = 7,
-    // Tokens with an expiry, children, a quota, an origin and a last use; token_set (U18 to U20).
-    LEVEL_TOKEN_TERMS = 7,
-    // A login key that is drawn while auth is off, and that `auth enable` keeps (U10).
-    LEVEL_EARLY_LOGINS = 7,
-    // The entry that raises the revision after copies of directories were adopted (C10).
-    LEVEL_REVISION_JUMP = 7,
-    // Keys and tombstones name the user that changed them, and commands tell root from anonymous.
-    LEVEL_AUTHORS = 7,
-    // The teams share the stored responses, whose capacity is logged; none is dropped early (X9).
-    LEVEL_FAIR_RESPONSES = 7,
     // Only its fencing token, its TTL or an administrator's explicit order ends a lock.
     LEVEL_GUARDED_LOCKS = 8,
     // A touch that gives a key its first TTL, or a shorter one, is a write (J8).
@@ -89,6 +73,22 @@ enum {
     LEVEL_REPLACED_USERS = 6,
     // An announcement has inner addresses, and may lack the URL of etcd's API (N3).
     LEVEL_INNER_ADDRESSES = 6,
+    // A put that brings back a deleted key with the rest of its TTL, and a delete with no_cascade.
+    LEVEL_UNDO = 7,
+    // The operation erase, which removes a key's old values from every node's history.
+    LEVEL_ERASE = 7,
+    // Access tokens that a restore has suspended, and the operation that confirms them.
+    LEVEL_SUSPENDED_TOKENS = 7,
+    // Tokens with an expiry, children, a quota, an origin and a last use; token_set (U18 to U20).
+    LEVEL_TOKEN_TERMS = 7,
+    // A login key that is drawn while auth is off, and that `auth enable` keeps (U10).
+    LEVEL_EARLY_LOGINS = 7,
+    // The entry that raises the revision after copies of directories were adopted (C10).
+    LEVEL_REVISION_JUMP = 7,
+    // Keys and tombstones name the user that changed them, and commands tell root from anonymous.
+    LEVEL_AUTHORS = 7,
+    // The teams share the stored responses, whose capacity is logged; none is dropped early (X9).
+    LEVEL_FAIR_RESPONSES = 7,
 };
 
 #endif

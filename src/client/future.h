@@ -74,7 +74,6 @@ struct client_call { // the I/O thread's state of one request
     bool is_held;               // the node may hold the last try: cancel it if unneeded
     bool is_in_doubt;           // an earlier try may have been applied, or may still be
     bool omits_unless_revision; // it is a revision of another cluster
-    bool omits_new_options;     // see tries_amend()
     bool needs_long_keys;       // likewise
     bool is_merged;             // the last try is in a batch
     struct outcome outcome;     // of the last refused try; once completed, of the call

@@ -456,18 +456,6 @@ void request_pack_txn(const struct consens_request *request, struct cs_buffer *o
     txn_pack(out, &form);
 }
 
-void request_check_prefix(struct consens_request *request,
-                          const struct operation *operation)
-{
-    const struct key_range range = {operation->key, operation->end};
-    const char *reason = operation->number == OP_CLEAR
-                             ? prefix_find_refusal(range, operation->scope)
-                             : NULL;
-    if (reason != NULL) {
-        request_refuse(request, CONSENS_MALFORMED, reason);
-    }
-}
-
 void request_init_copy(struct consens_request *copy,
                        const struct consens_request *request,
                        uint8_t *storage)
@@ -486,7 +474,6 @@ void request_init_copy(struct consens_request *copy,
     if (request->refusal != CONSENS_OK) {
         request_refuse(copy, request->refusal, request->reason);
     }
-    request_check_prefix(copy, &request->base.command.op);
     const struct long_key unwanted = find_unwanted_key(request);
     if (unwanted.refusal != CONSENS_OK) {
         request_refuse(copy, unwanted.refusal,

@@ -79,9 +79,6 @@ bool request_may_get_long_keys(const struct consens_request *request);
 void request_refuse(struct consens_request *request,
                     enum consens_code code,
                     const char *reason);
-/* Refuses the request if the operation clears a forbidden prefix, as a node of 0.10.0 would not. */
-void request_check_prefix(struct consens_request *request,
-                          const struct operation *operation);
 /* Sets or replaces an option, and copies its text. Refuses the request if that is invalid. */
 void request_set_option(struct consens_request *request,
                         enum option_id id,

@@ -201,12 +201,6 @@ static bool sends_long_keys(const struct consens_future *future)
 bool tries_amend(struct consens_future *future, enum cs_status status)
 {
     struct client_call *call = &future->call;
-    const struct request *request = &future->request->base;
-    if (status == CS_MALFORMED && (request->must_be_undoable || request->wants_users) &&
-        !call->omits_new_options) {
-        call->omits_new_options = true;
-        return true;
-    }
     if (status == CS_KEY_TOO_LONG && request_may_get_long_keys(future->request) &&
         !sends_long_keys(future)) {
         call->needs_long_keys = true;
@@ -229,8 +223,6 @@ void tries_describe(const struct tries *tries,
     wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire->watching = call->position;
     wire->has_unless_revision &= !call->omits_unless_revision;
-    wire->must_be_undoable &= !call->omits_new_options;
-    wire->wants_users &= !call->omits_new_options;
     wire->wants_long_keys = sends_long_keys(future);
     if (request_needs_once(future->request)) {
         struct slot_key *once = &out_message->once;

@@ -91,8 +91,7 @@ void tries_describe(const struct tries *tries,
  * Adapts the options of a refused call. True: repeat it at once.
  *
  * A get or a head sends `long_keys` only after `key_too_long`, because a try with that option is
- * not merged. A deletion omits `undoable` once it is rejected, because nodes of 0.10.0 do not know
- * it.
+ * not merged.
  */
 bool tries_amend(struct consens_future *future, enum cs_status status);
 

@@ -171,7 +171,6 @@ static bool may_join(struct consens_request *txn, const struct consens_request *
     if (!is_open(txn)) {
         return false;
     }
-    request_check_prefix(txn, &part->base.command.op);
     if (part->refusal != CONSENS_OK) {
         request_refuse(txn, part->refusal, part->reason);
         txn->limit = part->limit;

@@ -384,10 +384,9 @@ static bool
 apply_item(const struct place *place, struct settings *settings, struct error *out_error)
 {
     const struct zpl_item *item = place->item;
-    if (strcmp(place->pattern, "cluster/max-level") == 0) {
-        return item->value[0] == '\0' ||
-               error_set(out_error, "%s:%u: cluster/max-level" SCHEMA_MAX_LEVEL_REFUSAL,
-                         place->file, item->line);
+    // The package's file had this line up to release 0.10.0, and an edited one outlives upgrades.
+    if (strcmp(place->pattern, "cluster/max-level") == 0 && item->value[0] == '\0') {
+        return true;
     }
     if (is_section(place->pattern)) {
         return apply_section(place, settings, out_error);

@@ -18,13 +18,6 @@
 
 #include <stdio.h>
 
-// Follows the name of this setting of 0.10.0. That release's files have it with an empty value,
-// which is accepted. To ignore any other would let the level rise against the operator's wish.
-#define SCHEMA_MAX_LEVEL_REFUSAL                                                         \
-    " is no longer supported, because an upgrade cannot be rolled back. Save a backup, " \
-    "which is the way back, and remove the setting from all nodes. Upgrade them one by " \
-    "one only if all run 0.10.0 at cluster level 6; otherwise stop them all first"
-
 struct schema_key {
     const char *path; // "server/http/threads"; "*" stands for the name of a node
     size_t offset;    // in struct settings; of a node's key in struct settings_node

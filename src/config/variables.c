@@ -11,10 +11,10 @@ static const char PREFIX[] = "CONSENS_";
 
 // Variables without a key: those of the server, of the commands, and of their jobs.
 static const char *const OTHERS[] = {
-    "CONFIG",    "NODE",      "NODES",   "ADOPT",   "REPLICA",    "TRACE",
-    "ENDPOINTS", "TOKEN",     "CA",      "FENCES",  "DISCOVERY",  "FENCE",
-    "REVISION",  "SINCE",     "REASON",  "KEY",     "USER",       "PASSWORD",
-    "BACKUP",    "MAX_LEVEL", "RESTORE", "RECOVER", "SYSCONFDIR", "PROXY_LOGIN"};
+    "CONFIG",    "NODE",    "NODES",   "ADOPT",      "REPLICA",    "TRACE",
+    "ENDPOINTS", "TOKEN",   "CA",      "FENCES",     "DISCOVERY",  "FENCE",
+    "REVISION",  "SINCE",   "REASON",  "KEY",        "USER",       "PASSWORD",
+    "BACKUP",    "RESTORE", "RECOVER", "SYSCONFDIR", "PROXY_LOGIN"};
 enum { OTHER_COUNT = sizeof OTHERS / sizeof OTHERS[0] };
 
 static bool ends(const char *text, const char *end)
@@ -109,14 +109,6 @@ static bool take_switch(const struct settings_source *source,
     return true;
 }
 
-static bool check_max_level(const struct settings_source *source, struct error *out_error)
-{
-    char text[ENVIRONMENT_TEXT_BYTES];
-    const char *given = environment_find(source->variables, "CONSENS_MAX_LEVEL", text);
-    return given == NULL || given[0] == '\0' ||
-           error_set(out_error, "CONSENS_MAX_LEVEL" SCHEMA_MAX_LEVEL_REFUSAL);
-}
-
 bool variables_apply(const struct settings_source *source,
                      struct settings *settings,
                      struct error *out_error)
@@ -136,8 +128,7 @@ bool variables_apply(const struct settings_source *source,
         }
     }
     return source->is_client ||
-           (check_max_level(source, out_error) &&
-            take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&
+           (take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&
             take_switch(source, "CONSENS_REPLICA", &settings->is_replica, out_error));
 }
 

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade from 0.10.0,
+# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade from the last release,
 # TLS, a purge, and a client's machine.
 # shellcheck disable=SC2016 # the guest's shell expands these
 # shellcheck source=tests/deploy/lib.sh
 . tests/deploy/lib.sh
 prepare_packages
 mkdir "$work/earlier"
-git archive f8d4873 LICENSE config | tar -xC "$work/earlier"
-tests/deploy/packages/wrap.sh "$work/earlier" 0.10.0 "$(tests/released/build.sh f8d4873)" &>"$work/node-wrap.log" || abort "0.10.0's packages"
+git archive "$(tests/released/last.sh commit)" LICENSE config | tar -xC "$work/earlier"
+tests/deploy/packages/wrap.sh "$work/earlier" "$(tests/released/last.sh version)" \
+    "$(tests/released/last.sh program)" &>"$work/node-wrap.log" || abort "the last release's packages"
 cp "$work"/earlier/build/deb/consens_*.deb "$work/earlier.deb"
 cp "$work"/earlier/build/deb/consens-client_*.deb "$work/earlier-client.deb"
 sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' include/consens/client.h >"$work/example.c"
@@ -65,7 +66,7 @@ like 'and the warning' CONSENS_NOTHING "$(journal warning..warning)"
 
 # ---- upgrade, remove, purge
 
-must "0.10.0's packages are installed" 'dpkg -P consens consens-client; rm -r /var/lib/consens/single; dpkg -i earlier*.deb; systemctl disable --now consens-backup-hourly.timer
+must "the last release's packages are installed" 'dpkg -P consens consens-client; rm -r /var/lib/consens/single; dpkg -i earlier*.deb; systemctl disable --now consens-backup-hourly.timer
     echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
     consens ready --wait 1m; consens put mykey mydata'
 edited=$(settings)

@@ -44,7 +44,7 @@ static bool is_chosen(const struct world *world, cs_slot slot, struct paxos_dige
 static bool is_vote(const struct paxos_message *message)
 {
     uint32_t type = message->type;
-    return type == PAXOS_PREPARE || type == PAXOS_PREPARE_MEMBERS ||
+    return type == PAXOS_PREPARE ||
            (type == PAXOS_PROMISE && message->promise.abstains == 0) ||
            type == PAXOS_ACCEPT_SYNC || type == PAXOS_ACCEPT || type == PAXOS_ACCEPTED ||
            type == PAXOS_READ_REPLY ||
@@ -354,7 +354,6 @@ judge_core(struct world *world, struct node *node, const struct paxos_message *m
         judge_heartbeat_reply(world, node, message);
         return;
     case PAXOS_PREPARE:
-    case PAXOS_PREPARE_MEMBERS:
         judge_prepare(world, node, message);
         return;
     case PAXOS_PROMISE:
@@ -403,6 +402,7 @@ judge_core(struct world *world, struct node *node, const struct paxos_message *m
     case PAXOS_PREPARE_REQUEST:
     case PAXOS_READ:
     case PAXOS_HANDOVER:
+    case PAXOS_UNUSED:
     case PAXOS_MESSAGE_TYPES:
         return;
     }

@@ -29,7 +29,7 @@ static inline const char *paxos_message_name(uint32_t type)
         [PAXOS_FETCH] = "FETCH",
         [PAXOS_ENTRIES] = "ENTRIES",
         [PAXOS_HANDOVER] = "HANDOVER",
-        [PAXOS_PREPARE_MEMBERS] = "PREPARE_MEMBERS",
+        [PAXOS_UNUSED] = "UNUSED",
         [PAXOS_MEMBERS] = "MEMBERS",
         [PAXOS_OFFER] = "OFFER",
         [PAXOS_CONFIG] = "ROSTER",

@@ -110,14 +110,10 @@ static void begin(const char *const *words, const char *const *command)
     assert_int_equal(watching.call.request.command.op.number, OP_WATCH);
 }
 
-/* The node refuses to go on, also without the option that 0.10.0 lacks. */
+/* The node refuses to go on. */
 static void end(void)
 {
     assert_true(watching.call.request.wants_users);
-    fake_node_say(&watching.node, &watching.call, CS_MALFORMED);
-    fake_call_fini(&watching.call);
-    watching.call = fake_node_take(&watching.node);
-    assert_false(watching.call.request.wants_users);
     fake_node_say(&watching.node, &watching.call, CS_MALFORMED);
     assert_int_equal(pthread_join(watching.thread, NULL), 0);
     fake_call_fini(&watching.call);

@@ -290,27 +290,10 @@ static void a_get_asks_for_long_keys_only_once_it_needs_them(void **state)
     consens_future_destroy(&future);
 }
 
-static void a_deletion_omits_undoable_once_a_node_has_rejected_it(void **state)
-{
-    struct client_hand *hand = *state;
-    consens_request_t *request = consens_request_delete("k", 1);
-    consens_request_set_delivery(request, CONSENS_AT_MOST_ONCE);
-    request_set_option(request, OPTION_UNDOABLE, (struct option_value){0});
-    consens_future_t *future = client_hand_send(hand, request);
-    const struct request first = client_hand_take(hand, 0);
-    assert_true(first.must_be_undoable);
-    const struct request second = refuse(hand, &first, CS_MALFORMED);
-    assert_false(second.must_be_undoable);
-    client_hand_say(hand, 0, &second, CS_MALFORMED);
-    assert_true(consens_future_is_done(future));
-    consens_future_destroy(&future);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLIENT_HAND_TEST(a_get_asks_for_long_keys_only_once_it_needs_them),
-        CLIENT_HAND_TEST(a_deletion_omits_undoable_once_a_node_has_rejected_it),
         CLIENT_HAND_TEST(only_calls_that_wait_alike_share_a_message),
         CLIENT_HAND_TEST(a_large_value_is_read_alone_and_so_are_the_next),
         CLIENT_HAND_TEST(results_of_any_size_outlive_their_message),

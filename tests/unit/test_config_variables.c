@@ -372,15 +372,10 @@ static void a_command_skips_no_variable_that_may_name_its_cluster(void **state)
 static void only_an_empty_max_level_is_accepted(void **state)
 {
     (void)state;
-    struct error unknown = {0};
-    assert_int_equal(LOAD("MAX_LEVEL="), 0);
-    assert_false(variables_is_unknown("CONSENS_MAX_LEVEL=", &unknown));
-    assert_refused(LOAD("MAX_LEVEL=6"), "CONSENS_MAX_LEVEL is no longer supported");
     scratch_write("level.cfg", "cluster\n    max-level = \"\"\n");
     assert_int_equal(LOAD_WITH(SOURCE(.file = "level.cfg"), "ETCD="), 0);
     scratch_write("level.cfg", "cluster\n    max-level = 5\n");
-    assert_refused(LOAD_WITH(SOURCE(.file = "level.cfg"), "ETCD="),
-                   "level.cfg:2: cluster/max-level is no longer supported");
+    assert_refused(LOAD_WITH(SOURCE(.file = "level.cfg"), "ETCD="), "level.cfg:2: ");
 }
 
 static void only_a_loopback_node_or_a_trial_founds_by_itself(void **state)

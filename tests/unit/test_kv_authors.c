@@ -158,7 +158,7 @@ static void a_lease_keeps_its_share_in_a_snapshot(void **state)
 static void nothing_has_an_author_below_the_level(void **state)
 {
     (void)state;
-    kv->level = LEVEL_BASE;
+    kv->level = LEVEL_AUTHORS - 1;
     assert_int_equal(change("web", OP_PUT, "k"), CS_CREATED);
     assert_null(author_of(kv, "k"));
     assert_false(kv_team_after(kv, view_of(NULL, 0), &(struct kv_team){0}));

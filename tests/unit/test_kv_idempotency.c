@@ -136,7 +136,7 @@ static void at_the_first_level_a_slot_key_is_a_key_like_any(void **state)
                      CS_OVERLOADED);
     assert_int_equal(apply(kv, increment(slot_key(1, 0, 4))).result.status,
                      CS_OVERLOADED);
-    kv_raise_level(kv, LEVEL_BASE);
+    kv_raise_level(kv, LEVEL_FAIR_RESPONSES - 1);
     assert_int_equal(apply(kv, increment(view_of_text("user"))).result.version, 4);
     kv_destroy(&kv);
 }
@@ -156,7 +156,7 @@ static struct kv *copy_state(struct kv *kv)
 
 static void below_level_7_large_results_make_room_for_newer_ones(void **state)
 {
-    struct kv *kv = new_state(LEVEL_BASE);
+    struct kv *kv = new_state(LEVEL_FAIR_RESPONSES - 1);
     (void)state;
     (void)apply(kv, increment(slot_key(0, 0, 1)));
     for (uint64_t client = 1; client <= FILL_COUNT; client++) {
@@ -199,7 +199,7 @@ static void from_level_7_on_no_result_is_dropped_early(void **state)
 
 static void below_level_7_a_table_refuses_at_exactly_64_mib(void **state)
 {
-    struct kv *kv = new_state(LEVEL_BASE);
+    struct kv *kv = new_state(LEVEL_FAIR_RESPONSES - 1);
     (void)state;
     for (uint32_t i = 0; i < FILL_COUNT; i++) {
         const bool is_full = kv_idempotency_bytes(kv) >= LIMIT_ONCE_BYTES;

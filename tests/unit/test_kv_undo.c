@@ -289,16 +289,6 @@ static void a_touch_is_taken_back_before_and_after_its_ttl_ends(void **state)
     assert_int_equal(item_of("c").ttl_ms, 9000);
 }
 
-static void below_its_level_an_undo_skips_keys_with_a_ttl(void **state)
-{
-    (void)state;
-    start_at(LEVEL_UNDO - 1, MIB);
-    commit("['put', 'a', '', {'ttl_ms': 1000}], ['put', 'b', '', {'owner': 'a'}]");
-    commit("['put', 'c', '']");
-    assert_string_equal(undo(clear("")), "old_release a, no_owner b, create c");
-    assert_string_equal(undo(kv_revision(kv)), "delete c");
-}
-
 static void a_key_returns_to_its_lease_while_that_exists(void **state)
 {
     (void)state;
@@ -562,7 +552,6 @@ int main(void)
         TEST(a_key_that_its_holder_kept_renewing_has_not_expired),
         TEST(a_lock_does_not_return_without_its_holder),
         TEST(a_touch_is_taken_back_before_and_after_its_ttl_ends),
-        TEST(below_its_level_an_undo_skips_keys_with_a_ttl),
         TEST(a_key_returns_to_its_lease_while_that_exists),
         TEST(an_erased_value_is_skipped),
         TEST(an_owner_returns_before_its_keys_across_pages),

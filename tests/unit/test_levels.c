@@ -176,7 +176,7 @@ static void a_leader_of_the_last_release_gets_no_write_below_the_base_level(void
     const struct nodes_answer *late =
         nodes_await(nodes, put(follower, (struct operation){0}), 5000);
     assert_int_equal(late->reply.result.status, CS_TIMED_OUT);
-    assert_non_null(strstr((const char *)late->value.data, "cluster level 6"));
+    assert_non_null(strstr((const char *)late->value.data, "cluster level 7"));
     uint64_t held = put(follower, (struct operation){0});
     nodes_run(nodes, 500);
     kv_raise_level(kv, LEVEL_BASE);
@@ -186,12 +186,12 @@ static void a_leader_of_the_last_release_gets_no_write_below_the_base_level(void
 static void a_write_of_the_newest_level_needs_the_last_upgrade(void **state)
 {
     (void)state;
-    const struct operation restoring = {.ttl_ms = 60000, .ttl_left_ms = 30000};
-    assert_int_equal(status_of(put(0, restoring)), CS_OLD_RELEASE);
-    assert_int_equal(status_of(put(1, restoring)), CS_OLD_RELEASE);
+    const struct operation breaking = {.flags = OPERATION_BREAKS_LOCK};
+    assert_int_equal(status_of(put(0, breaking)), CS_OLD_RELEASE);
+    assert_int_equal(status_of(put(1, breaking)), CS_OLD_RELEASE);
     set_level(EARLIER, LEVEL_OWN);
     nodes_run(nodes, 500);
-    assert_int_equal(status_of(put(0, restoring)), CS_CREATED);
+    assert_int_equal(status_of(put(0, breaking)), CS_CREATED);
 }
 
 static void one_slot_raises_the_level_after_the_last_upgrade(void **state)
@@ -220,7 +220,7 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
     const char *status =
         (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level\":8,\"cluster_level\":6"));
+    assert_non_null(strstr(status, "\"level\":8,\"cluster_level\":7"));
 }
 
 static void a_marker_tells_no_level(void **state)

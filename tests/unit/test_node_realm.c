@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-enum { LEVEL = 6, NOW_MS = 1000 };
+enum { LEVEL = 7, NOW_MS = 1000 };
 
 static const char FRAME[] = "a frame of more than sixteen bytes";
 

@@ -68,20 +68,6 @@ static void a_member_counts_only_once_it_has_shown_the_same_founders(void **stat
     paxos_rig_fini(&rig);
 }
 
-static void a_prepare_of_the_last_release_is_promised_without_its_config(void **state)
-{
-    (void)state;
-    struct paxos_rig rig;
-    paxos_rig_make(&rig);
-    struct paxos_message prepare = paxos_rig_prepare(&rig, paxos_rig_ballot(ROUND, 1));
-    prepare.type = PAXOS_PREPARE_MEMBERS;
-    prepare.prepare.config = appoint(rig.recovered.config);
-    paxos_rig_receive(&rig, &prepare);
-    assert_non_null(paxos_rig_sent_after_sync(&rig, PAXOS_PROMISE, 1));
-    assert_int_equal(paxos_config_of(rig.core)->named[GUEST_SEAT], 0);
-    paxos_rig_fini(&rig);
-}
-
 static void both_sides_of_an_unfinished_appointment_halt(void **state)
 {
     (void)state;
@@ -155,7 +141,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_counts_only_once_it_has_shown_the_same_founders),
-        cmocka_unit_test(a_prepare_of_the_last_release_is_promised_without_its_config),
         cmocka_unit_test(both_sides_of_an_unfinished_appointment_halt),
         cmocka_unit_test(an_appointed_learner_without_that_config_halts),
         cmocka_unit_test(a_node_becomes_a_learner_if_the_others_have_a_leader),

@@ -293,7 +293,7 @@ static void pack_frame_again(struct cs_buffer *out)
     fail();
 }
 
-static void a_rank_that_refutes_nothing_has_the_fields_of_release_0_10(void **state)
+static void a_rank_that_refutes_nothing_lacks_that_field(void **state)
 {
     (void)state;
     enum { FIXED_ARRAY = 0x90, OLD_FIELDS = 11 };
@@ -372,7 +372,7 @@ int main(void)
         cmocka_unit_test(snapshot_frames_come_back_as_they_were_packed),
         cmocka_unit_test(a_head_is_valid_only_with_the_payload_of_its_one_entry),
         cmocka_unit_test(packing_replaces_what_the_buffer_held),
-        cmocka_unit_test(a_rank_that_refutes_nothing_has_the_fields_of_release_0_10),
+        cmocka_unit_test(a_rank_that_refutes_nothing_lacks_that_field),
         cmocka_unit_test(damaged_frame_is_refused_or_packs_to_the_same_bytes),
         cmocka_unit_test(random_bytes_behind_a_valid_trailer_are_refused),
     };

@@ -256,8 +256,7 @@ static void the_public_key_of_a_node_admits_nobody(void **state)
     const uint8_t *server_key = keys.public_keys[0][0];
     assert_false(is_admitted(world, server_key, keys.common[1]));
     assert_true(is_admitted(world, server_key, keys.common[0]));
-    assert_true(
-        is_admitted(world, server_key, keys.own[0])); // as release 0.10.0 may dial
+    assert_false(is_admitted(world, server_key, keys.own[0]));
 }
 
 static void a_secure_node_neither_dials_nor_accepts_plain(void **state)

@@ -670,13 +670,13 @@ static int make_samples(void **state)
     samples.time_ms = 1000;
     write_plain();
     save();
-    raise_level(LEVEL_BASE - 1);
+    raise_level(LEVEL_ACCOUNTS - 1);
     write_branches();
     write_users();
     write_etcd();
     write_txn();
     save();
-    raise_level(LEVEL_BASE);
+    raise_level(LEVEL_ACCOUNTS);
     write_guards();
     save();
     write_members();

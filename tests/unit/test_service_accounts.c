@@ -288,15 +288,6 @@ static void tokens_work_beside_accounts_on_a_cluster_with_a_secret(void **state)
                     CS_CHANGE_REFUSED, "token rm");
 }
 
-/* Below that level, a command has no field that names root. */
-static void the_root_token_writes_beside_accounts_during_an_upgrade(void **state)
-{
-    (void)state;
-    secure_set_mode(SERVICE_MIXED, false);
-    secure.nodes->node[secure.leader].replica->kv->level = LEVEL_AUTHORS - 1;
-    accounts_expect(secure_request("root", OP_PUT, "k"), CS_CREATED, "");
-}
-
 static void a_mixed_node_lets_no_stranger_make_an_admin(void **state)
 {
     (void)state;
@@ -342,7 +333,6 @@ int main(void)
         ACCOUNTS_TEST(a_dropped_secret_ends_the_watches_of_its_logins_only),
         ACCOUNTS_TEST(an_account_may_ask_only_about_itself),
         ACCOUNTS_TEST(tokens_work_beside_accounts_on_a_cluster_with_a_secret),
-        ACCOUNTS_TEST(the_root_token_writes_beside_accounts_during_an_upgrade),
         ACCOUNTS_TEST(a_mixed_node_lets_no_stranger_make_an_admin),
         ACCOUNTS_TEST(the_audit_log_names_changes_but_no_password),
     };

@@ -114,15 +114,15 @@ static void a_node_that_has_not_caught_up_does_not_blame_a_release(void **state)
 {
     (void)state;
     struct replica *replica = replica_of(secure.follower);
-    struct request put = secure_request("web", OP_PUT, "web/k");
-    put.command.op.ttl_ms = put.command.op.ttl_left_ms = 5000;
+    struct request breaking = secure_request("root", OP_DELETE, "web/k");
+    breaking.command.op.flags = OPERATION_BREAKS_LOCK;
     secure_cut_follower(true);
     nodes_run(secure.nodes, 1500);
     replica->kv->level = LEVEL_PLAIN;
     replica->core->peers[secure.leader].asked_round = 0;
     replica->core->proof.is_given = false;
     replica->freshness = (struct freshness){0};
-    secure_await(secure_send(secure.follower, put), CS_STARTING, "");
+    secure_await(secure_send(secure.follower, breaking), CS_STARTING, "");
 }
 
 /* The follower begins a run, with a state that lacks the last write. Returns that revision. */

@@ -653,34 +653,6 @@ static void the_list_has_the_origin_and_the_last_use_to_within_an_hour(void **st
     secure_expect(list, CS_OK, "\"last_used\":\"2027-01-15T09:00:0");
 }
 
-/* ---- levels ---- */
-
-static void at_level_6_nothing_new_is_logged(void **state)
-{
-    (void)state;
-    struct kv *kv = kv_of(secure.leader);
-    struct callers *callers = &secure.nodes->node[secure.leader].service->callers;
-    const struct request refused[] = {secure_token_add("root", "a", "{'ttl_ms':5}"),
-                                      secure_token_add("root", "a", "{'delegate':true}"),
-                                      secure_token_add("root", "a", "{'quota_bytes':5}"),
-                                      secure_token_add("root", "pay/a", "{'ttl_ms':0}")};
-    static uint8_t storage[USER_VALUE_BYTES_MAX];
-    struct request plain = secure_token_add("root", "a", "{'delegate':false,'ttl_ms':0}");
-    nodes_run(secure.nodes, 1100);
-    kv->level = LEVEL_BASE;
-    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
-        assert_int_equal(
-            nodes_status_of(secure.nodes, secure_send(secure.leader, refused[i])),
-            CS_OLD_RELEASE);
-        kv->level = LEVEL_BASE;
-    }
-    new_users_stamp(majority_clock_read(&callers->clock), callers, stored("web"), &plain,
-                    storage);
-    assert_true(kv_level_needed(kv, &plain.command) <= LEVEL_BASE);
-    callers_note_use(callers, stored("web"));
-    assert_int_equal(callers->uses.count, 0);
-}
-
 static void a_client_sets_none_of_the_clusters_fields(void **state)
 {
     (void)state;
@@ -738,7 +710,6 @@ int main(void)
         TERMS_TEST(a_new_right_works_on_a_node_that_lags),
         TERMS_TEST(a_lease_cannot_keep_a_key_that_its_token_has_lost),
         TERMS_TEST(the_list_has_the_origin_and_the_last_use_to_within_an_hour),
-        TERMS_TEST(at_level_6_nothing_new_is_logged),
         cmocka_unit_test(a_client_sets_none_of_the_clusters_fields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -80,9 +80,7 @@ static int take_response(struct founders *founders, struct founder *node, uint64
         node->failure.text[0] = '\0';
     } else {
         (void)error_set(&node->failure, "%s",
-                        remote_is_too_old(answer) ? "it runs an earlier release"
-                        : code == CLI_OK          ? "its report is malformed"
-                                                  : answer->detail);
+                        code == CLI_OK ? "its report is malformed" : answer->detail);
         console_sanitize(node->failure.text);
     }
     consens_future_destroy(&node->future);

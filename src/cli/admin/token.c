@@ -478,17 +478,6 @@ static bool check_arguments(enum subcommand subcommand,
            check_names(command, arguments);
 }
 
-/* A node of 0.10.0 would grant any prefix. */
-static bool check_grants(const struct remote *remote, const struct cli_list *prefixes)
-{
-    for (uint32_t i = 0; i < prefixes->count; i++) {
-        if (!remote_check_prefix(remote, prefixes->values[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
 int cli_run_token(struct remote *remote)
 {
     const struct cli_arguments all = remote->arguments;
@@ -503,9 +492,7 @@ int cli_run_token(struct remote *remote)
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
     struct user user;
     if (!check_arguments(subcommand, &rest, remote) ||
-        !read_terms(&remote->rights, &user) ||
-        !check_grants(remote, &remote->rights.read) ||
-        !check_grants(remote, &remote->rights.write)) {
+        !read_terms(&remote->rights, &user)) {
         return CLI_USAGE;
     }
     bool prints_token = subcommand == NEW || subcommand == ROOT ||

@@ -218,7 +218,7 @@ static void guard_prefix(consens_request_t *txn,
 /* ---- writing ---- */
 
 /* Takes the changes of one transaction off `rest`. */
-static struct undo_page take_part(const struct apply_plan *plan, struct cs_view *rest)
+static struct undo_page take_part(struct cs_view *rest)
 {
     const struct cs_view all = *rest;
     struct undo_change change;
@@ -231,14 +231,13 @@ static struct undo_page take_part(const struct apply_plan *plan, struct cs_view 
             break;
         }
     }
-    return (struct undo_page){.level = plan->pages.whole.level,
-                              .changes = view_of(all.data, all.bytes - rest->bytes)};
+    return (struct undo_page){.changes = view_of(all.data, all.bytes - rest->bytes)};
 }
 
 bool apply_plan_is_atomic(const struct apply_plan *plan)
 {
     struct cs_view rest = view_of_buffer(&plan->changes);
-    (void)take_part(plan, &rest);
+    (void)take_part(&rest);
     return rest.bytes == 0;
 }
 
@@ -303,7 +302,7 @@ int apply_plan_write(struct apply_plan *plan)
     int code = apply_plan_is_atomic(plan) ? CLI_OK : check_limits(plan);
     for (struct cs_view rest = view_of_buffer(&plan->changes);
          code == CLI_OK && rest.bytes > 0;) {
-        const struct undo_page part = take_part(plan, &rest);
+        const struct undo_page part = take_part(&rest);
         code = pages->txn_count == 0
                    ? write_guarded(plan, &part)
                    : undo_pages_send(pages, undo_pages_make_txn(&part), true);

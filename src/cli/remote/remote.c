@@ -233,25 +233,8 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     (void)json_print_line(&json);
 }
 
-bool remote_is_too_old(const struct consens_answer *answer)
-{
-    return answer->code == CONSENS_MALFORMED &&
-           (strstr(answer->detail, "op is none of") != NULL ||
-            strstr(answer->detail, " has no option \"") != NULL ||
-            strstr(answer->detail, "a token has no field") != NULL);
-}
-
 int remote_check(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct consens_answer refusal;
-    if (remote_is_too_old(answer)) {
-        refusal = *answer;
-        refusal.code = CONSENS_OLD_RELEASE;
-        refusal.word = consens_code_word(refusal.code);
-        refusal.detail = "this needs a node of release 0.11.0 or later. Upgrade the "
-                         "nodes, or use the program of the cluster's release";
-        answer = &refusal;
-    }
     int code = remote_exit_code(answer);
     if (code != CLI_OK && remote->is_json) {
         remote_print_json(remote, answer);

@@ -169,8 +169,6 @@ int remote_call(const struct remote *remote,
                 consens_client_t **out_client,
                 consens_future_t **out_future);
 int remote_exit_code(const struct consens_answer *answer);
-/* True if the node runs 0.10.0, and does not know the operation, an option or a token field. */
-bool remote_is_too_old(const struct consens_answer *answer);
 /* Prints a failure to stderr or, with --json, to stdout. Returns the exit code. */
 int remote_check(const struct remote *remote, const struct consens_answer *answer);
 

@@ -210,11 +210,7 @@ static void report_response(struct carrier *carrier,
                                     .reason = reason.text,
                                     .is_fatal = !tunnel->is_open};
     gateway_explain(response, &reason);
-    if (status == CS_NOT_FOUND) {
-        (void)error_set(&reason, "the node serves commands over HTTP only from release "
-                                 "0.11.0 on; upgrade it, or open its client port and set "
-                                 "client-advertise, or pass a tcp:// address");
-    } else if (status == CS_PRECONDITION) {
+    if (status == CS_PRECONDITION) {
         event.is_fatal = tunnel->endpoint.node == nullptr;
     } else if (tunnel->is_open && (status != CS_OK || response->status == 413)) {
         hand_over_refusal(carrier, status != CS_OK ? status : CS_TOO_LARGE, &reason);

@@ -85,8 +85,7 @@ static consens_request_t *request_page(const struct undo_pages *pages,
 
 static bool is_final(const struct consens_answer *answer)
 {
-    return answer->code != CONSENS_CHANGES_LOST && !answer->is_retryable &&
-           !remote_is_too_old(answer);
+    return answer->code != CONSENS_CHANGES_LOST && !answer->is_retryable;
 }
 
 /* It clears the progress line first, which would garble an error message. */
@@ -166,7 +165,6 @@ static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
             (pages->change_count > 1 && pages->change_bytes > UNDO_PAGE_BYTES);
     }
     whole->changes = view_of_buffer(&pages->changes);
-    whole->level = page->level;
     whole->planned_at = whole->planned_at != 0 ? whole->planned_at : page->planned_at;
     whole->added_bytes += page->added_bytes;
     whole->removed_bytes += page->removed_bytes;
@@ -297,9 +295,8 @@ int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
     const bool may_free = whole->removed_bytes > 0 &&
                           (whole->has_more || whole->added_bytes <= whole->removed_bytes);
     struct cursor cursor = {0};
-    // Without no_cascade, only a page that was planned for writing is safe.
-    const bool is_one = !whole->has_more && whole->level >= LEVEL_UNDO;
-    int code = is_one ? write_page(pages, whole, may_free, true) : UNDO_PAGES_OUTDATED;
+    int code =
+        whole->has_more ? UNDO_PAGES_OUTDATED : write_page(pages, whole, may_free, true);
     pages->undoing.is_confirmed = true;
     if (code == CLI_OK) {
         rollback_report_page(report, whole);

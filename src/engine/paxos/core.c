@@ -225,7 +225,6 @@ static void receive_voting(struct paxos_core *core, const struct paxos_message *
 {
     switch ((enum paxos_message_type)message->type) {
     case PAXOS_PREPARE:
-    case PAXOS_PREPARE_MEMBERS: // from release 0.10.0; the Config in it is ignored
         acceptor_receive_prepare(core, message);
         break;
     case PAXOS_PROMISE:
@@ -277,6 +276,7 @@ static void receive_voting(struct paxos_core *core, const struct paxos_message *
     case PAXOS_ENTRIES:
     case PAXOS_MEMBERS:
     case PAXOS_CONFIG:
+    case PAXOS_UNUSED:
     case PAXOS_MESSAGE_TYPES:
         break;
     }
@@ -345,9 +345,7 @@ static bool ballots_are_sound(const struct paxos_core *core,
         return is_credible(core, reply->my_ballot) && is_credible(core, reply->leader) &&
                is_credible(core, reply->promised);
     }
-    bool raises_round = message->type == PAXOS_PREPARE ||
-                        message->type == PAXOS_PREPARE_MEMBERS ||
-                        message->type == PAXOS_CONFIG;
+    bool raises_round = message->type == PAXOS_PREPARE || message->type == PAXOS_CONFIG;
     return !raises_round || is_credible(core, message->ballot);
 }
 

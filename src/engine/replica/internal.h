@@ -237,8 +237,7 @@ void write_quota_admit_queued(struct replica *replica);
 
 /* ---- snapshot_receiver.c: a snapshot from a peer ---- */
 
-// As the slot and offset of a request: the sender has stored a range (S14). Release 0.10.0 responds
-// that it has no such snapshot.
+// As the slot and offset of a request: the sender has stored a range (S14).
 #define RANGE_COPIED WIRE_SLOT_SAVING
 
 enum receive_stage {

@@ -186,7 +186,7 @@ bool replica_awaits_level(const struct replica *replica)
     if (replica_is_candidate(replica)) {
         return !is_raising_level(replica);
     }
-    // A leader of release 0.10.0 would log a forwarded command at any level.
+    // A leader of the last release has a lower base level, at which it would log the command.
     return leader == NO_MEMBER ||
            paxos_member_of(replica->core, leader).level <= LEVEL_BASE;
 }

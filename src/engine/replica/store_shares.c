@@ -104,8 +104,7 @@ enter_zone(struct store_shares *shares, const struct kv *kv, enum store_zone hig
 /* Auth needs the account root, which alone is no reason for a reserve. */
 static bool has_reserve(const struct kv *kv)
 {
-    return kv_level(kv) >= LEVEL_AUTHORS && kv_has_teams(kv) &&
-           (kv_user_count(kv) > 0 || kv_account_count(kv) > 1);
+    return kv_has_teams(kv) && (kv_user_count(kv) > 0 || kv_account_count(kv) > 1);
 }
 
 void store_shares_update(struct store_shares *shares,

@@ -38,7 +38,7 @@ const struct store_shares *replica_shares(const struct replica *replica)
 static const struct user *find_team_token(const struct kv *kv,
                                           const struct command *command)
 {
-    if (command->user == 0 || kv_level(kv) < LEVEL_AUTHORS) {
+    if (command->user == 0) {
         return NULL;
     }
     if (command->generation != 0) { // an account

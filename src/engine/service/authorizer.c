@@ -461,9 +461,7 @@ static bool check_user(struct authorizer *authorizer,
                        enum attempt attempt)
 {
     request->command.user = user->id;
-    request->command.is_root =
-        from->identity.root != 0 &&
-        kv_level(replica_state(authorizer->replica)) >= LEVEL_AUTHORS;
+    request->command.is_root = from->identity.root != 0;
     request->command.generation = from->identity.generation;
     if (authorizer->settings->security == SERVICE_OPEN &&
         op_row_of(request->command.op.number)->right == NEEDS_TOKENS) {

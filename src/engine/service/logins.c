@@ -213,10 +213,9 @@ static struct cs_view hash_of(const struct logins *logins, const struct account 
 static bool is_eligible(const struct logins *logins, const struct login *login)
 {
     const struct kv *kv = replica_state(logins->replica);
-    return kv_auth_is_enabled(kv) ||
-           (login->from.identity.is_etcd && kv_level(kv) >= LEVEL_EARLY_LOGINS &&
-            logins->settings->security != SERVICE_SECURE &&
-            kv_account_by_name(kv, name_of(login)) != NULL);
+    return kv_auth_is_enabled(kv) || (login->from.identity.is_etcd &&
+                                      logins->settings->security != SERVICE_SECURE &&
+                                      kv_account_by_name(kv, name_of(login)) != NULL);
 }
 
 static bool lacks_key(const struct logins *logins, const struct login *login)

@@ -49,12 +49,10 @@ static void log_deletion(struct service *service,
         return;
     }
     const struct waiter *waiter = waiters_find(&responder->waiters, request_id);
-    struct cs_view user = kv_author_of(replica_state(responder->replica), command);
+    const struct cs_view user = kv_author_of(replica_state(responder->replica), command);
     struct caller caller = {0};
     if (waiter != NULL) {
         const struct usage_row *row = usage_row_of(&responder->usage, &waiter->identity);
-        const struct user *known = callers_user_of(responder->callers, &waiter->identity);
-        user = known != NULL ? known->name : user; // root has no mark below LEVEL_AUTHORS
         caller = (struct caller){.credential = view_of(row->name, row->name_bytes),
                                  .address = view_of(row->address, row->address_bytes)};
     }

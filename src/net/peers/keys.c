@@ -50,11 +50,5 @@ bool peer_keys_refresh(struct peer_keys *keys)
 
 bool peer_keys_admit(const struct peer_keys *keys, const uint8_t key[CURVE_KEY_BYTES])
 {
-    for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
-        if (has_name(keys, member) &&
-            memcmp(keys->public_keys[0][member], key, CURVE_KEY_BYTES) == 0) {
-            return true;
-        }
-    }
     return memcmp(keys->common[0].public_key, key, CURVE_KEY_BYTES) == 0;
 }

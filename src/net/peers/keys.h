@@ -36,10 +36,7 @@ void peer_keys_set_name(struct peer_keys *keys, uint32_t member, const char *nam
 /* Returns true if the secrets have changed. Otherwise it costs one atomic load. */
 bool peer_keys_refresh(struct peer_keys *keys);
 
-/*
- * True if the key may connect to this node: it is of the first line, and is the common one or a
- * peer's. A node of release 0.10.0 may dial with the latter until it has applied its log.
- */
+/* True if the key may connect to this node: it is the common one of the first line. */
 bool peer_keys_admit(const struct peer_keys *keys, const uint8_t key[CURVE_KEY_BYTES]);
 
 #endif

@@ -194,7 +194,8 @@ static const char *const HALTS[] = {
     "the data directories of {node} ({directory}) and {peer} are from a release before "
     "0.5.0, and disagree about the replacement of a member. This release cannot finish "
     "that change, so {node} stops; its log and its votes are unchanged. Run release "
-    "0.10.0 on all nodes until /-/status shows cluster_level 6, and then upgrade. If "
+    "0.10.0 on all nodes until /-/status shows cluster_level 6, then stop them "
+    "all and upgrade. If "
     "the other nodes already serve with this release, only start {node} again: it "
     "then rejoins as a learner",
 [PAXOS_HALT_STATE] =

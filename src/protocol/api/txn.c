@@ -36,10 +36,7 @@ uint32_t txn_operation_level(const struct operation *operation)
     if (operation->planned_at != 0) {
         return LEVEL_SAME_OWNERS;
     }
-    bool restores =
-        operation->ttl_left_ms != 0 || (operation->flags & OPERATION_NO_CASCADE) != 0;
-    return (uint32_t)larger(op_row_of(operation->number)->level,
-                            restores ? LEVEL_UNDO : LEVEL_BASE);
+    return op_row_of(operation->number)->level;
 }
 
 bool condition_has_long_key(const struct condition *condition)

@@ -104,11 +104,6 @@ static const struct field OFFER[] = {SLOT(offer.slot), PAIR(offer.chain)};
 
 static const struct field HANDOVER[] = {INDEX(handover.target)};
 
-static const struct field PREPARE_MEMBERS[] = {
-    SLOT(prepare.decided), BALLOT(prepare.accepted), SLOT(prepare.length),
-    CONFIG(prepare.config),
-};
-
 static const struct field MEMBERS[] = {
     CONFIG(members.config), FLAG(members.config.is_joining), U64(members.asks),
     U64(members.answers),
@@ -135,7 +130,6 @@ static const struct field CHANGE[] = {
 
 /* The rest of a Config whose generation is above 0. */
 static const struct field FORM_REST[] = {CHANGES(form.config)};
-static const struct field PREPARE_REST[] = {CHANGES(prepare.config)};
 static const struct field MEMBERS_REST[] = {CHANGES(members.config)};
 static const struct field PROMISE_REST[] = {
     CONFIG(promise.config), CHANGES(promise.config),
@@ -166,7 +160,6 @@ static const struct fields FIELDS_BY_TYPE[PAXOS_MESSAGE_TYPES] = {
     [PAXOS_FETCH] = FIELDS_OF(FETCH),
     [PAXOS_ENTRIES] = FIELDS_OF(ENTRIES),
     [PAXOS_HANDOVER] = FIELDS_OF(HANDOVER),
-    [PAXOS_PREPARE_MEMBERS] = FIELDS_OF(PREPARE_MEMBERS),
     [PAXOS_MEMBERS] = FIELDS_OF(MEMBERS),
     [PAXOS_OFFER] = FIELDS_OF(OFFER),
     [PAXOS_CONFIG] = FIELDS_OF(CONFIG_MESSAGE),
@@ -181,8 +174,6 @@ static const struct {
     [PAXOS_FORM] = {FIELDS_OF(FORM_REST), AT_U32(form.config.generation)},
     [PAXOS_FORM_REPLY] = {FIELDS_OF(FORM_REST), AT_U32(form.config.generation)},
     [PAXOS_START] = {FIELDS_OF(FORM_REST), AT_U32(form.config.generation)},
-    [PAXOS_PREPARE_MEMBERS] = {FIELDS_OF(PREPARE_REST),
-                               AT_U32(prepare.config.generation)},
     [PAXOS_MEMBERS] = {FIELDS_OF(MEMBERS_REST), AT_U32(members.config.generation)},
     [PAXOS_PROMISE] = {FIELDS_OF(PROMISE_REST), AT_U32(promise.config.generation)},
     [PAXOS_ACCEPT_SYNC] = {FIELDS_OF(ACCEPT_SYNC_REST),

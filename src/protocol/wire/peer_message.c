@@ -271,7 +271,7 @@ void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed
     pack_fields(out, WIRE_RENEWED, RENEWED_FIELDS, renewed, &renewed->result);
 }
 
-/* Release 0.10.0 has no field `refuted`, and ignores a rank with it. */
+/* A rank that refutes nothing lacks that field. */
 static struct fields rank_fields(bool has_refuted)
 {
     struct fields fields = RANK_FIELDS;

@@ -1,6 +1,5 @@
 #include "protocol/wire/undo.h"
 
-#include "base/level.h"
 #include "base/text.h"
 #include "protocol/api/lock.h"
 #include "protocol/wire/reader.h"
@@ -134,10 +133,9 @@ uint32_t undo_page_to_txn(const struct undo_page *page,
         change.write.number = OP_PUT;
         if (change.action == UNDO_DELETE) {
             // A key keeps its revision when it becomes an owner.
-            change.write = (struct operation){
-                .number = OP_DELETE,
-                .key = change.write.key,
-                .flags = page->level >= LEVEL_UNDO ? OPERATION_NO_CASCADE : 0};
+            change.write = (struct operation){.number = OP_DELETE,
+                                              .key = change.write.key,
+                                              .flags = OPERATION_NO_CASCADE};
         }
         change.write.planned_at = page->planned_at;
         txn_condition_pack(conditions, &(struct condition){.what = CONDITION_REVISION,

@@ -34,7 +34,7 @@ enum undo_action { // clients see these numbers
     UNDO_SKIP_NO_LEASE,
     UNDO_SKIP_OWNING,
     UNDO_SKIP_ERASED,
-    UNDO_SKIP_OLD_RELEASE,
+    UNDO_SKIP_OLD_RELEASE, // no plan has it any more
     UNDO_SKIP_LOCK,
     UNDO_SKIP_TEMPORARY,
     UNDO_ACTIONS,
@@ -54,7 +54,7 @@ struct undo_page {
     uint64_t as_of; // keys that have changed after this revision are skipped
     bool has_more;
     struct cs_view after; // where the next page begins
-    uint32_t level;       // of the cluster
+    uint32_t level;       // of the cluster; the commands of 0.11.0 read it
     union {
         uint64_t time_ms;    // of a state: the log time at which it was saved; 0: unknown
         uint64_t planned_at; // of a plan: the revision that it has seen; 0 below level 8

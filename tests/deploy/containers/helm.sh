@@ -2,7 +2,7 @@
 # helm.sh [PART...]: the chart under real Helm and Kubernetes' real control plane, with kubelet.py for the rest. The parts are
 # `files` (the chart and the compose file are valid), `guard` (upgrades while a pod is down), `life` (upgrades, resizing and faults
 # under a checked load) and `rescue` (a rollback, one node, recovery, the loss of all volumes, a restore).
-# `released` runs alone: it begins with the chart of 0.10.0. The commands are those of config/docs/containers.md. It needs root.
+# `released` runs alone: it begins with the last release's chart. The commands are those of config/docs/containers.md. It needs root.
 if [ -z "${IS_ISOLATED:-}" ]; then
     cd "$(dirname "$0")/../../.." && tests/deploy/kubernetes/tools.sh kube-apiserver kubectl helm docker-compose || exit 1
     IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 1800 bash tests/deploy/containers/helm.sh "$@"
@@ -297,11 +297,9 @@ part_rescue() {
 
 part_released() {
     start_kubernetes
-    assemble_earlier images/next images/0.10.0
+    assemble_earlier images/next images/"$("$here/../released/last.sh" version)"
     helm install consens earlier/config/chart -f values.yaml --wait >/dev/null
-    echo 'joinOnly: true' >>values.yaml
-    helm upgrade consens earlier/config/chart -f values.yaml --wait >/dev/null
-    settles '0.10.0 has three voters' 3
+    settles 'the last release has three voters' 3
     inside 0 ca >ca.pem
     kubectl get secret consens-token-app -o jsonpath='{.data.token}' | base64 -d >app.token
     start_counting https://consens.store.svc.cluster.local:3000 app.token

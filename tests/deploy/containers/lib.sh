@@ -8,10 +8,10 @@ mount -t tmpfs tmpfs /run # it hides the sockets of this machine's daemons
 
 assemble() { "$source_root/config/image.sh" "$consens" "$1"; } # DIRECTORY
 
-# Leaves the files of 0.10.0 in earlier/config, and a copy of IMAGE with its program in DIRECTORY.
+# Leaves the files of the last release in earlier/config, and a copy of IMAGE with its program in DIRECTORY.
 assemble_earlier() { # IMAGE, DIRECTORY
-    mkdir earlier && git -C "$source_root" archive f8d4873 config | tar -xC earlier &&
-        cp -a "$1" "$2" && install "$("$source_root/tests/released/build.sh" f8d4873)" "$2/usr/bin" &&
+    mkdir earlier && git -C "$source_root" archive "$("$source_root/tests/released/last.sh" commit)" config | tar -xC earlier &&
+        cp -a "$1" "$2" && install "$("$source_root/tests/released/last.sh" program)" "$2/usr/bin" &&
         "$source_root/config/scripts/image-libraries.sh" "$2" "$2/usr/bin/consens" # IMAGE's program may be static
 }
 

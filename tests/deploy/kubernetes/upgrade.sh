@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Two Kubernetes API servers and Patroni are at work on three nodes through a rolling upgrade from release 0.10.0, and
+# Two Kubernetes API servers and Patroni are at work on three nodes through a rolling upgrade from the last release, and
 # then through a minute in which every sync on every node takes 500 ms. No object is lost, and PostgreSQL does not
-# fail over. EARLIER=PROGRAM names a build of 0.10.0, if there is one already.
+# fail over. EARLIER=PROGRAM names a build of it, if there is one already.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../../system/lib.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" f8d4873)} || exit 1
+earlier=${EARLIER:-$("$here/../released/last.sh" program)} || exit 1
 preload=$PWD/build/release/chaos-preload.so
 # shellcheck source=tests/deploy/kubernetes/lib.sh
 . "$here/../deploy/kubernetes/lib.sh"
@@ -31,7 +31,7 @@ delay_syncs() { # milliseconds; the field delay_us of tests/chaos/control.h
 truncate -s 64 "$work/control"
 
 consens=$earlier etcd_cluster 3
-is 'three nodes of 0.10.0 are ready' 0 $?
+is 'three nodes of the last release are ready' 0 $?
 etcd_urls=http://$(etcd_address 0),http://$(etcd_address 1),http://$(etcd_address 2)
 start_direct
 start_cached
@@ -40,7 +40,7 @@ start_databases
 created=$(lock_created)
 like "pg0's lock has a revision" '^[0-9]+$' "$created"
 start_load
-both_go_on 'release 0.10.0'
+both_go_on 'the last release'
 
 # ---- the upgrade; each node is the leader when it stops ----
 for i in 0 1 2; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# apt installs the packages, and upgrades those of 0.10.0, in an overlay of this machine without a running systemd.
+# apt installs the packages, and upgrades those of the last release, in an overlay of this machine without a running systemd.
 # debhelper builds the packages, but around a file with their version.
 # Then it upgrades the libraries under the real program. deploy/package.sh and timer.sh run the units.
 # needs: root
@@ -7,12 +7,13 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../../system/lib.sh"
 own=$("$consens" version | cut -d' ' -f2)
-mkdir "$work"/{0.8.0,0.10.0,"$own",layers}
+last=$(tests/released/last.sh version)
+mkdir "$work"/{0.8.0,"$last","$own",layers}
 git archive a808278 LICENSE config | tar -xC "$work/0.8.0"
-git archive f8d4873 LICENSE config | tar -xC "$work/0.10.0"
+git archive "$(tests/released/last.sh commit)" LICENSE config | tar -xC "$work/$last"
 cp -R LICENSE config "$work/$own"
 cd "$work" || exit 1
-for version in 0.8.0 0.10.0 "$own"; do
+for version in 0.8.0 "$last" "$own"; do
     "$here/../deploy/packages/wrap.sh" "$version" "$version" <(echo "$version") &>>node-build.log || exit 1
 done
 
@@ -63,7 +64,7 @@ purges
 
 state() { chroot . cat $settings lib/systemd/system/$DAILY var/{lib,backups}/consens/file && ls etc/systemd/system/*/consens.service; }
 for edit in '' '# edited'; do
-    installs '0.10.0 is installed' "$BOTH" 0.10.0
+    installs "$last is installed" "$BOTH" "$last"
     inside systemctl disable consens-backup-hourly.timer
     printf %s "$edit" >>$settings
     echo kept | tee var/{lib,backups}/consens/file >/dev/null

@@ -13,6 +13,6 @@ install:
 	install -D src/consens $(DESTDIR)/usr/bin/consens
 	install -D -m 644 config/consens.cfg $(DESTDIR)/usr/share/doc/consens/examples/consens.cfg
 END
-# The rules of 0.10.0 would take the libgcc that a compiler has brought along, which is in no package.
+# The rules of old releases would take the libgcc that a compiler has brought along, which is in no package.
 export LD_LIBRARY_PATH=/lib/x86_64-linux-gnu
 DEB_BUILD_OPTIONS=nostrip config/debian/build.sh "$2" # the program may be any file

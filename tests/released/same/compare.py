@@ -2,7 +2,8 @@
 """compare.py LIST EARLIER CURRENT [OTHER-LIST...]: compares the results of record.py that both directories have.
 
 Prints each difference that no list allows, as the line that would allow it, and each line of
-LIST that allowed nothing. Exit code 1 if it printed anything.
+LIST that allowed nothing. Exit code 1 if it printed anything. The additions that config/docs/compatibility.md
+allows need no line.
 """
 import difflib
 import json
@@ -11,6 +12,8 @@ import re
 import sys
 
 ABSENT = object()
+# The scripts' lines that list metrics, endpoints, commands, options or settings.
+LISTINGS = re.compile(r"/-/metrics|/-/openapi\.json|consens (help|completion|config show|2>&1)")
 
 
 def line_differences(old, new, path):
@@ -38,6 +41,15 @@ def differences(old, new, path):
             yield from differences(*parts, [*path, str(index)])
     elif type(old) is not type(new) or old != new:
         yield path, old, new
+
+
+def is_allowed_addition(path, old):
+    """A new field or header, or a new line in a listing. A new element of an array may be a wrong result."""
+    if old is not ABSENT or len(path) < 3:
+        return False
+    if path[-1] == "lines":
+        return bool(LISTINGS.search(path[0])) and path[1] != "stderr"
+    return not path[-1].isdigit()
 
 
 def shown(value):
@@ -73,6 +85,8 @@ def main(list_path, earlier, current, *other_paths):
     if not scripts:
         sys.exit(f"{earlier} and {current} have no script in common")
     for path, old, new in differences(read_results(earlier, scripts), read_results(current, scripts), []):
+        if is_allowed_addition(path, old):
+            continue
         facts = ["added" if old is ABSENT else "changed", path[0], ".".join(path[1:]), shown(new)]
         allowing = [line for line, patterns in allowed.items()
                     if len(patterns) == len(facts) and all(map(matches, patterns, facts))]

@@ -176,7 +176,6 @@ def prepare(program, server, ports):
     """The environment of commands, and a configuration file for one open node."""
     os.mkdir("bin")
     os.symlink(program, "bin/consens")
-    os.environ.pop("CONSENS_SYSCONFDIR", None)  # 0.10.0 would warn of it, and the endpoints outrank its file
     os.environ.update({f"PORT{index + 1}": str(port) for index, port in enumerate(ports[:-1])},
                       PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", ETCD=f"127.0.0.1:{ports[-1]}",
                       CONSENS_ENDPOINTS=f"tcp://127.0.0.1:{ports[0] + 20000}",

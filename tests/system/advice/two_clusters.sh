@@ -62,13 +62,13 @@ case_the_old_nodes_join_their_successor() {
     has_all 0 1 2
 }
 
-serve_side_by_side() { # nodes of 0.10.0 recover beside a quorum, and do not stop if they have been serving
+serve_side_by_side() { # nodes of the last release do not stop for a recovery by this one
     local earlier
-    earlier=$("$here/../released/build.sh" f8d4873) || exit 1
+    earlier=$("$here/../released/last.sh" program) || exit 1
     consens=$earlier cluster 0 1 2
-    sleep 2 # each member greets the others once a second, and then counts as serving
-    end 0
-    consens=$earlier prints 'a new cluster of one' at 0 recover --force
+    end 0 1 2
+    prints 'a new cluster of one' at 0 recover --force
+    consens=$earlier begin 1 2
     begin 0
     ack 0 new
     ack 1 old

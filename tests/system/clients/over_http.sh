@@ -99,8 +99,6 @@ printf 'HTTP/1.1 302 Found\r\nLocation: %s/-/call\r\nContent-Length: 0\r\n\r\n' 
 like 'a redirect is named' 'redirects.*login.*CONSENS_PROXY_LOGIN' "$(run get r --timeout 1s)"
 printf 'HTTP/1.1 200 OK\r\n\r\n<html>Log in' >always
 like 'so is a login page' 'login page' "$(run get r --timeout 500ms)"
-printf 'HTTP/1.1 404 Not Found\r\n\r\n{"code":"not_found","detail":"no such page","applied":"no"}' >always
-like 'and a node of 0.10.0' 'release 0.11.0' "$(run get r --timeout 500ms)"
 
 like 'another site cannot call' '"forbidden"' \
     "$(curl -sS -m 10 "$(url 0)/-/call" -d $'\x94\x01\xa3put\xa1k\xa1v' -H 'Origin: http://other.test')"

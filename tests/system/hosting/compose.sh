@@ -103,7 +103,7 @@ order down >/dev/null
 rm -r volumes
 assemble_earlier image earlier-image
 order use earlier-image earlier/config/compose.yaml >/dev/null
-is '0.10.0 starts' 'healthy created' "$(order up) $(inside n1 put mykey earlier)"
+is 'the last release starts' 'healthy created' "$(order up) $(inside n1 put mykey earlier)"
 order down >/dev/null
 order use image "$source_root/config/compose.yaml" >/dev/null
 is 'an upgrade needs no further step' 'healthy earlier' "$(order up) $(inside n2 get mykey)"

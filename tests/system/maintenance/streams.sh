@@ -9,7 +9,7 @@
 # shellcheck source=tests/system/maintenance/lib.sh
 . "$here/maintenance/lib.sh"
 PATH=$("$here/../tools/etcd.sh" trixie):$PATH || exit 1
-earlier=$("$here/../released/build.sh" f8d4873) || exit 1
+earlier=$("$here/../released/last.sh" program) || exit 1
 export no_proxy='*' ETCDCTL_DIAL_TIMEOUT=30s ETCDCTL_COMMAND_TIMEOUT=30s
 like 'etcdctl is 3.5 or later' 'version: 3\.[5-9]' "$(etcdctl version)"
 replaced_count=1
@@ -223,9 +223,9 @@ test_etcd() {
     own_holder=(--endpoints "$endpoints" --secret secret --user holder:password)
     for i in 0 1 2; do start_etcd $i; done
     on_all is_ready && { add_user root readwrite && add_user reader read && add_user holder readwrite; } >/dev/null
-    is 'etcd: three nodes of 0.10.0 have users, but auth is off' 0 $?
+    is 'etcd: three nodes of the last release have users, but auth is off' 0 $?
     start_clients
-    follow 'a rolling upgrade from 0.10.0' upgrade
+    follow 'a rolling upgrade from the last release' upgrade
     follow 'auth enable' "${ctl_admin[@]}" auth enable
     renew_certificates
     follow 'the replacement of members' replace_members
@@ -266,10 +266,11 @@ test_secure() {
     own_reader=(--endpoints "$endpoints" --ca ca.pem --token-file reader.token)
     own_holder=(--endpoints "$endpoints" --ca ca.pem --token-file holder.token)
     for i in 0 1 2; do start_secure $i; done
+    consens=$earlier bootstrap_cluster --config "$PWD/consens.cfg"
     on_all is_ready && { declare_token admin --admin && declare_token reader --read app/ && declare_token holder --write app/; } >/dev/null
-    is 'secure: three nodes of 0.10.0 have tokens' 0 $?
+    is 'secure: three nodes of the last release have tokens' 0 $?
     start_clients
-    follow 'a rolling upgrade from 0.10.0' upgrade
+    follow 'a rolling upgrade from the last release' upgrade
     [ "${FAULTS:-}" != all ] || renew_certificates
     follow 'the replacement of members' replace_members
     follow 'a token gets a further right' declare_token reader --read app/ --monitor --replace

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" f8d4873)} || exit 1
+earlier=${EARLIER:-$("$here/../released/last.sh" program)} || exit 1
 trip_ms=300
 export PYTHONDONTWRITEBYTECODE=1
 cd "$work" || exit 1
@@ -20,8 +20,8 @@ done
 "$here/relay.py" carried $((trip_ms / 2)) 0 "${pairs[@]}" &
 helpers+=($!)
 until_true 20 test -e carried
-consens=$earlier start_all
-has_level() { [ "$(field "$1" cluster_level)" = 6 ]; }
+consens=$earlier found_all
+has_level() { [ "$(field "$1" cluster_level)" = "$("$here/../released/last.sh" level)" ]; }
 for i in 0 1 2; do until_true 60 has_level $i; done
 for i in 1 2; do
     kill_nine $i
@@ -45,7 +45,7 @@ ask_all() { # WHAT, leader, writer, other
     is "$1: both other nodes know of each write" 'failed: []' "$(grep -v '^behind' answers)"
 }
 
-# ---- a rolling upgrade, with release 0.10.0 in each role ----
+# ---- a rolling upgrade, with the last release in each role ----
 ask_all 'an old leader' 0 1 2
 ask_all 'an old writer' 1 0 2
 ask_all 'an old reader' 1 2 0

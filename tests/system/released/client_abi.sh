@@ -10,7 +10,7 @@ pinned=$released/client-abi.txt
 "$released/client_abi.py" "$here/../../include/consens/client.h" | sort -u >"$work/current"
 is 'each pinned name keeps its value or place' '' "$(comm -23 "$pinned" "$work/current")"
 is 'each name is pinned' '' "$(comm -13 "$pinned" "$work/current")"
-tar -xOf "$released/program-f8d4873.tar.xz" include/consens/client.h >"$work/client.h" &&
+"$released/last.sh" file include/consens/client.h >"$work/client.h" &&
     "$released/client_abi.py" "$work/client.h" >"$work/earlier" && [ -s "$work/earlier" ]
-is 'the header of 0.10.0 is read' 0 $?
+is 'the header of the last release is read' 0 $?
 is '... and all its names are pinned' '' "$(sort -u "$work/earlier" | comm -13 "$pinned" -)"

@@ -5,7 +5,7 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 with_threads 1
-earlier=$("$here/../released/build.sh" f8d4873) || exit 1
+earlier=$("$here/../released/last.sh" program) || exit 1
 library=${LIBCONSENS:-$PWD/build/release/libconsens.a}
 free_ports 3
 with_etcd
@@ -67,7 +67,7 @@ user() { # HEADERS LIBRARY [FLAG]
 refused='put:key_too_long:0 list:key_too_long:0 get:key_too_long:0 reads:key_too_long:0 writes:ok:0:dropped'
 refused+=' watch:key_too_long:0 prev:updated:0:dropped'
 released=$(dirname "$earlier")
-is 'the library of 0.10.0 gets no long key' "$refused" "$(user "$released/../../include" "$released/libconsens-all.a")"
+is 'the library of the last release gets no long key' "$refused" "$(user "$released/../../include" "$released/libconsens-all.a")"
 is 'nor does its header with this library' "$refused" "$(user "$released/../../include" "$library")"
 is 'a program that asks gets them' \
     'put:created:0 list:ok:8192 get:ok:8192 reads:ok:8192 writes:ok:8192 watch:sync:8192 prev:updated:8192' \

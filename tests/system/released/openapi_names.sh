@@ -20,5 +20,5 @@ start_cluster 1
 get 0 -/openapi.json | names >"$work/names"
 is 'each pinned name keeps its meaning' '' "$(comm -23 "$pinned" "$work/names")"
 is 'each operation and schema is pinned' '' "$(comm -13 "$pinned" "$work/names" | grep -E '^(operation|schema) ')"
-is 'all names of 0.10.0 are pinned' '' \
-    "$(tar -xOf "$here/../released/program-f8d4873.tar.xz" src/front/rest/openapi.json | names | comm -13 "$pinned" -)"
+is 'all names of the last release are pinned' '' \
+    "$("$here/../released/last.sh" file src/front/rest/openapi.json | names | comm -13 "$pinned" -)"

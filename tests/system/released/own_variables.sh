@@ -26,7 +26,7 @@ for i in 0 1; do
     [ $i = 0 ] || bootstrap_cluster --config "$i/consens.cfg"
     "$consens" put k v --config consens.cfg --timeout 30s >/dev/null
     for variable in USER=backup PASSWORD=x HTTP=http://store.invalid:3000/ NODES='a b c' NODES=3 CLIENT=/usr/bin/consens \
-        PEER=other INSECURE=maybe MAX_LEVEL=debug LOG_LEVEL=9; do
+        PEER=other INSECURE=maybe LOG_LEVEL=9; do
         is "$scheme: a command works with CONSENS_$variable" 'v exit 0' "$(run "CONSENS_$variable" get k)"
     done
     like "$scheme: so does a backup" 'exit 0' "$(run CONSENS_USER=backup snapshot save backup)"

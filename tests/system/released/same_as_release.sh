@@ -5,8 +5,8 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 same=$here/../released/same
-release=0.10.0
-earlier=$("$here/../released/build.sh" f8d4873) || exit 1
+release=$("$here/../released/last.sh" version)
+earlier=$("$here/../released/last.sh" program) || exit 1
 
 # The runs of each script. `mixed` has the commands of the last release, and the nodes of this build.
 declare -A programs=([earlier]=$earlier [mixed]=$earlier [current]=$consens) runs=()
@@ -40,8 +40,8 @@ compare() { # WHAT LIST EARLIER CURRENT [OTHER-LIST...]
     "$same/compare.py" "${@:2}"
     is "$1: all differences are on the lists" 0 $?
 }
-compare "since $release" "$same/since-$release.txt" earlier current
-compare "$release's commands" "$same/commands-of-$release.txt" earlier mixed "$same/since-$release.txt"
+compare "since $release" "$same/since-last.txt" earlier current
+compare "$release's commands" "$same/commands-of-last.txt" earlier mixed "$same/since-last.txt"
 
 # Each command of the help, and each subcommand of its usage lines, such as `member rm|promote`.
 subcommands() { # program
@@ -60,11 +60,13 @@ done <all)"
 # notices WHAT SCRIPT SED: the comparison fails once this edit is made to the results.
 notices() {
     rm -rf edited && cp -r current edited && sed -i "$3" "edited/$2"
-    like "the comparison notices $1" "^(changed|added) :: $2: " \
-        "$("$same/compare.py" "$same/since-$release.txt" earlier edited)"
+    like "the comparison notices $1" "^changed :: $2: " \
+        "$("$same/compare.py" "$same/since-last.txt" earlier edited)"
 }
 notices 'another exit code' commands 's/"exit": 3/"exit": 4/'
 notices 'another escape in the output of watch' commands 's/a\\\\x20b/a b/'
 notices 'another status' http 's/"status": 412/"status": 409/'
 notices 'a missing field' etcd '/"create_revision"/d'
-notices 'a new field' msgpack 's/"retryable":/"new": 1, &/'
+notices 'a renamed field' msgpack 's/"retryable":/"new":/'
+rm -rf edited && cp -r current edited && sed -i 's/"retryable":/"new": 1, &/' edited/msgpack
+is 'it accepts a new field' '' "$("$same/compare.py" "$same/since-last.txt" earlier edited)"

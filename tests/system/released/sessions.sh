@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# One client with the libconsens of 0.10.0 outlives two clusters and the upgrade of a third.
+# One client with the libconsens of the last release outlives two clusters and the upgrade of a third.
 # Each put is stored, although another client has the session of the same number (X7).
 # needs: more time; quicker: test_service_session_ids.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-earlier=$("$here/../released/build.sh" f8d4873) || exit 1
+earlier=$("$here/../released/last.sh" program) || exit 1
 cd "$work" && free_ports 1 || exit 1
 "${CC:-gcc}" -I"$here/../../include" -o put-lines "$here/released/put_lines.c" "${earlier%/*}/libconsens-all.a" -lzmq -pthread || exit 1
 endpoint=tcp://127.0.0.1:$((ports[0] + 20000))
@@ -24,7 +24,7 @@ stores() { # WHAT, program, data directory, the number of other clients
     kill "${pids[0]}" && wait "${pids[0]}"
 }
 count=0
-stores 'a cluster of 0.10.0' "$earlier" first 0
+stores 'a cluster of the last release' "$earlier" first 0
 stores 'an empty cluster after it' "$consens" second 1
-stores 'another one of 0.10.0' "$earlier" third 2
+stores 'another one of the last release' "$earlier" third 2
 stores 'its upgrade' "$consens" third 2

@@ -26,7 +26,7 @@ is 'three old nodes take a write' created "$(write 0 before)"
 
 stop 0
 start 0
-until_true 30 warns 0 'n2, n3 run a release before 0.10.0, which is too old'
+until_true 30 warns 0 "n2, n3 run a release before $("$here/../released/last.sh" version), which is too old"
 is 'an upgraded node names the others in its only warning' 0 $?
 length=$(field 0 length)
 is 'the old nodes go on without it' created "$(write 1 meanwhile)"

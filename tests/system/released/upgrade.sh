@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# A secure cluster of 0.10.0 is upgraded node by node, while a client with a token writes, renews a lease of
-# etcd's API and holds a lock. It has `join = only`.
+# A secure cluster of the last release is upgraded node by node, while a client with a token writes, renews a lease of
+# etcd's API and holds a lock.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=$("$here/../released/build.sh" f8d4873) || exit 1
-release=$("$earlier" version | cut -d' ' -f2)
+earlier=$("$here/../released/last.sh" program) || exit 1
+release=$("$here/../released/last.sh" version)
+level=$("$here/../released/last.sh" level)
 own=$("$consens" version | cut -d' ' -f2)
 TTL=10
 cd "$work" || exit 1
@@ -17,9 +18,7 @@ new_port=${ports[0]}
 consens=$earlier secure_init 3
 printf 'server\n    log\n        segment = 40M\n' >>consens.cfg
 with_etcd
-consens=$earlier start_all
-until_true 60 all_ready
-echo '    join = only' >>consens.cfg
+consens=$earlier found_all
 echo "$root_token" >root
 
 cli() { "$1" "${@:3}" --config consens.cfg --token-file "$2" --timeout 30s; } # program, token file, command
@@ -62,13 +61,9 @@ start_replica() {
 }
 
 # ---- tokens and leases of the earlier release ----
-until_true 60 is_whole && until_true 30 has_levels '6 6 6'
+until_true 60 is_whole && until_true 30 has_levels "$level $level $level"
 is "three nodes of $release are at its level" 0 $?
 add_token "$earlier" app --write app/
-refusal() { cli "$consens" root "$@" &>/dev/null; echo $?; }
-is "today's command refuses an empty prefix, although those nodes would not" '2 2 2' \
-    "$(refusal clear '') $(refusal txn <<<'{"then": [["clear", ""]]}') $(refusal token add any --write '')"
-is '... and says that erase needs an upgrade' 4 "$(refusal erase app/x)"
 add_token "$earlier" revoked --admin
 cli "$earlier" root token rm revoked >/dev/null
 cli "$earlier" root put old saved >/dev/null
@@ -95,7 +90,7 @@ helpers+=("$holder" "$renewer")
 # ---- two nodes are upgraded, and write snapshots, changes of members and a backup ----
 upgrade 0
 upgrade 1
-kill_nine 2 # until it has applied its log, it dials with the key of its name
+kill_nine 2
 consens=$earlier start 2
 succeeds "the node of $release restarts" until_true 60 is_whole
 succeeds '... and leads' until_true 30 quietly cli "$earlier" root leader n3
@@ -105,13 +100,10 @@ is '... and it takes no offense at the reports of the others' '' \
     "$(as_root "$(url 2)/-/status" | jq -r '.warnings[] | select(test("rejected"))')"
 names_release() { as_root "$(url 2)/-/status" | grep -F "n1 runs release $own, and n3 runs $release"; }
 succeeds "... and names their release, $own" until_true 30 names_release
-refusals() { # NODE: of requests that need level 7
-    local asked=(--endpoints "$(url "$1")" --token-file root --json --timeout 1s)
-    { "$consens" token add timed --read app/ --ttl 1h "${asked[@]}"; "$consens" erase app/x "${asked[@]}"; } | jq -r .code | xargs
-}
-is 'nodes of both releases refuse what needs level 7 alike' 'old_release old_release,old_release old_release' "$(refusals 0),$(refusals 2)"
-is "an unknown option is too new for $release" old_release \
-    "$("$consens" clear none --partial --endpoints "$(url 2)" --token-file root --json --timeout 1s | jq -r .code)"
+for i in 0 2; do
+    succeeds "today's lock works at n$((i + 1))" "$consens" lock app/today --endpoints "$(url $i)" --token-file app --ca ca.pem -- true
+done
+like 'what needs the next level is refused' old_release "$(as_root -H 'Accept: application/json' -XDELETE "$(url 0)/app/lock?break-lock")"
 add_token "$consens" mixed --write app/
 succeeds "a token from this release works on $release" curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
 succeeds 'a replica of this release joins' start_replica
@@ -122,7 +114,7 @@ for port in "${ports[0]}" "${ports[1]}" "$new_port"; do
         "$consens" snapshot save backup --endpoints "tcp://127.0.0.1:$((port + 20000))" --token-file root --timeout 30s
 done
 is '... and each has a snapshot' 3 "$(find consens-data/n[12] replica -name 'snapshot-[0-9]*' -printf '%h\n' | sort -u | wc -l)"
-is 'the cluster stays at its level' '6 6 6' "$(levels)"
+is 'the cluster stays at its level' "$level $level $level" "$(levels)"
 succeeds 'the replica is removed' until_true 30 quietly cli "$consens" root member rm n4
 
 # ---- the whole upgrade ----

@@ -235,11 +235,6 @@ static void draw_member(uint64_t *seed, struct paxos_message *message)
     case PAXOS_PREPARE:
         draw_prepare(seed, &message->prepare);
         return;
-    case PAXOS_PREPARE_MEMBERS:
-        draw_prepare(seed, &message->prepare);
-        draw_config(seed, &message->prepare.config);
-        draw_named(seed, &message->prepare.config);
-        return;
     case PAXOS_MEMBERS:
         draw_members(seed, &message->members);
         return;
@@ -292,6 +287,7 @@ static void draw_member(uint64_t *seed, struct paxos_message *message)
         message->handover.target = draw_below(seed, PAXOS_MEMBERS_MAX);
         return;
     case PAXOS_PREPARE_REQUEST:
+    case PAXOS_UNUSED:
     case PAXOS_MESSAGE_TYPES:
         return;
     }
@@ -358,9 +354,8 @@ bool wire_sample_draw_changes(uint64_t *seed, struct paxos_message *message)
         draw_named(seed, config);
     } else if (type == PAXOS_FORM || type == PAXOS_FORM_REPLY || type == PAXOS_START) {
         config = &message->form.config;
-    } else if (type == PAXOS_PREPARE_MEMBERS || type == PAXOS_MEMBERS) {
-        config =
-            type == PAXOS_MEMBERS ? &message->members.config : &message->prepare.config;
+    } else if (type == PAXOS_MEMBERS) {
+        config = &message->members.config;
     }
     if (config != NULL) {
         draw_changes(seed, config);

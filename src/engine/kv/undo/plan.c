@@ -294,9 +294,6 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
     if (lock_is_marker(put->key, put->owner) || was_lock(plan, put) || was_claim(put)) {
         return UNDO_SKIP_LOCK;
     }
-    if (put->ttl_ms > 0 && plan->kv->level < LEVEL_UNDO) {
-        return UNDO_SKIP_OLD_RELEASE;
-    }
     if (put->lease != 0 &&
         (kv_find_lease(plan->kv, plan->query->user, put->lease, &lease) != REASON_NONE ||
          lease.first_revision > wanted->revision)) { // another one with the same id (V14)

@@ -50,8 +50,7 @@ void callers_note_use(struct callers *callers, const struct user *user)
     // A time in the future stems from a wrong clock, and is corrected likewise.
     if (larger(now_ms, user->last_used_ms) - smaller(now_ms, user->last_used_ms) <
             CALLERS_USE_MS ||
-        !majority_time_is_agreed(now) ||
-        kv_level(replica_state(callers->replica)) < LEVEL_TOKEN_TERMS) {
+        !majority_time_is_agreed(now)) {
         return;
     }
     uint32_t index = 0;

@@ -67,10 +67,8 @@ void new_users_stamp(struct majority_time now,
     text_append(&origin, request->caller.address.bytes > 0 ? "@" : "");
     buffer_append(&origin, request->caller.address.data, request->caller.address.bytes);
     const uint32_t level = kv_level(replica_state(callers->replica));
-    if (level >= LEVEL_TOKEN_TERMS) {
-        user.created_ms = majority_time_is_agreed(now) ? now.earliest_ms : 0;
-        user.created_by = view_of(origin.data, smaller(origin.bytes, USER_ORIGIN_BYTES));
-    }
+    user.created_ms = majority_time_is_agreed(now) ? now.earliest_ms : 0;
+    user.created_by = view_of(origin.data, smaller(origin.bytes, USER_ORIGIN_BYTES));
     if (operation->number == OP_TOKEN_ADD) {
         if (level < LEVEL_LASTING_TERMS) { // the state cannot complete the terms yet
             user.ttl_ms =

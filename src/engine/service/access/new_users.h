@@ -12,7 +12,7 @@
 bool new_users_needs_time(const struct operation *operation);
 /*
  * Adds the caller, and the time if it is agreed, to the value of a token_add or token_set, which
- * then lies in `storage`. Below LEVEL_TOKEN_TERMS the value gets no field of that level.
+ * then lies in `storage`.
  */
 void new_users_stamp(struct majority_time now,
                      const struct callers *callers,

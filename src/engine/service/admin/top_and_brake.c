@@ -12,7 +12,7 @@
 #include "engine/service/reports/waiter_report.h"
 #include "protocol/wire/peer_message.h"
 
-// Precedes the key in a query of waiters. A node of 0.10.0 finds no brake there, and is silent.
+// Precedes the key in a query of waiters.
 static const char WAITERS_TAG[] = "waiters ";
 
 /* Silent peers are listed, so the operator sees what is missing. */

@@ -244,8 +244,8 @@ static void add_timed_out(const struct replica *replica,
         error_add(
             out,
             "%s has not reached cluster level %d, so the write was not proposed and "
-            "will not be applied. Retry. If this lasts, start all nodes of release "
-            "0.10.0 without cluster/max-level, or upgrade them",
+            "will not be applied. Retry. If this lasts, stop all nodes, upgrade "
+            "them, and start them again",
             own, LEVEL_BASE);
     } else {
         error_add(out,

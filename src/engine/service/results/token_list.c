@@ -17,7 +17,7 @@ static void put_time(struct json *json, const char *name, uint64_t unix_ms)
 
 static void put_details(struct json *json, const struct kv *kv, const struct user *user)
 {
-    if (user->parent == NULL && kv_level(kv) >= LEVEL_AUTHORS) {
+    if (user->parent == NULL) {
         json_put_u64(json, "used_bytes", kv_team_bytes(kv, user->name));
     }
     put_time(json, "expires", user_expires_ms(user));
