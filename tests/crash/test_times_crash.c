@@ -28,7 +28,7 @@ static void run(uint32_t seconds)
         nodes_run(nodes, 1000);
         do {
             times_file_tick(&engine, nodes->now_ms);
-        } while (engine.times_file.task != NULL && sched_yield() == 0);
+        } while (engine.times_file.writer.task != NULL && sched_yield() == 0);
     }
 }
 

@@ -3,21 +3,7 @@
 #include "base/log.h"
 #include "engine/wal/small_files.h"
 
-#include <poll.h>
-
 enum { RETRY_MS = 5000 };
-
-struct job {
-    const struct files *files;
-    struct cs_buffer content;
-    int error;
-};
-
-static void run_job(void *data)
-{
-    struct job *job = data;
-    job->error = members_file_write(job->files, view_of_buffer(&job->content));
-}
 
 void members_writer_load(struct members_writer *writer,
                          const struct files *files,
@@ -74,60 +60,30 @@ void members_writer_note_stop(struct members_writer *writer, uint64_t boot)
 
 static void start_write(struct members_writer *writer)
 {
-    if (writer->task == NULL) {
-        writer->task = task_new(run_job, sizeof(struct job));
-    }
-    struct job *job = task_data(writer->task);
-    *job = (struct job){.files = writer->files};
-    buffer_append(&job->content, writer->newest.data, writer->newest.bytes);
     writer->is_dirty = false;
-    writer->is_writing = true;
-    task_start(writer->task);
-}
-
-static void maybe_finish_write(struct members_writer *writer, uint64_t now_ms)
-{
-    int error = 0;
-    if (!writer->is_writing || !task_take(writer->task, &error)) {
-        return;
-    }
-    struct job *job = task_data(writer->task);
-    error = error != 0 ? error : job->error;
-    buffer_fini(&job->content);
-    if (error != 0 && writer->retry_ms == 0) {
-        log_line(LOG_LEVEL_WARN, "event=members_file_not_stored error=\"%s\"",
-                 files_strerror(error).text);
-    }
-    writer->is_writing = false;
-    writer->is_dirty |= error != 0;
-    writer->retry_ms = error != 0 ? now_ms + RETRY_MS : 0;
+    small_writer_start(
+        &writer->file,
+        (struct small_write){writer->files, MEMBERS_FILE_NAME,
+                             .event = "members_file_not_stored",
+                             .meaning = "this node goes on, and tries again"},
+        view_of_buffer(&writer->newest));
 }
 
 void members_writer_tick(struct members_writer *writer, uint64_t now_ms)
 {
-    maybe_finish_write(writer, now_ms);
-    if (writer->is_dirty && !writer->is_writing && now_ms >= writer->retry_ms) {
+    if (small_writer_is_idle(&writer->file) &&
+        (writer->file.has_failed ? now_ms >= writer->retry_ms : writer->is_dirty)) {
+        writer->retry_ms = now_ms + RETRY_MS;
         start_write(writer);
-    }
-}
-
-static void wait_for_write(struct members_writer *writer)
-{
-    for (maybe_finish_write(writer, 0); writer->is_writing;
-         maybe_finish_write(writer, 0)) {
-        (void)poll(NULL, 0, 1);
     }
 }
 
 void members_writer_fini(struct members_writer *writer)
 {
-    wait_for_write(writer);
-    if (writer->is_dirty) {
+    small_writer_wait(&writer->file);
+    if (writer->is_dirty || writer->file.has_failed) {
         start_write(writer);
-        wait_for_write(writer);
-    }
-    if (writer->task != NULL) {
-        task_destroy(&writer->task);
+        small_writer_wait(&writer->file);
     }
     buffer_fini(&writer->newest);
 }

@@ -8,17 +8,15 @@
 #ifndef CONSENS_NODE_RUN_MEMBERS_WRITER_H
 #define CONSENS_NODE_RUN_MEMBERS_WRITER_H
 
-#include "base/fs/files.h"
-#include "base/task.h"
+#include "node/datadir/small_writer.h"
 #include "protocol/wire/member_info.h"
 
 struct members_writer { // starts as zero
     const struct files *files;
-    struct task *task;
+    struct small_writer file;
     struct cs_buffer newest; // packed
-    bool is_dirty;           // `newest` has not been passed to the task
-    bool is_writing;
-    uint64_t retry_ms; // not 0 after a failed write
+    bool is_dirty;           // `newest` has not been passed to `file`
+    uint64_t retry_ms;       // of the last write, if it fails
 };
 
 /* Leaves `out_address_book` zero if the file is missing or damaged; the latter is logged. */

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/extremes.h"
-#include "base/task.h"
 #include "engine/kv/auth/accounts.h"
 #include "engine/service/reports/node_stats.h"
 #include "engine/wal/small_files.h"
@@ -11,8 +10,6 @@
 #include "node/start/boot.h"
 
 #include <errno.h>
-#include <poll.h>
-#include <unistd.h>
 
 enum {
     EXPOSED_AT = 8,
@@ -20,12 +17,6 @@ enum {
     CONTENT_BYTES = 24,
     SAVE_INTERVAL_MS = 1000, // a crash repeats the lines of this time
     WARNING_MS = 3600 * 1000,
-};
-
-struct job {
-    const struct files *files;
-    uint8_t content[CONTENT_BYTES];
-    int error;
 };
 
 static uint64_t digest_of(const struct engine *engine, const uint8_t *content)
@@ -37,44 +28,19 @@ static uint64_t digest_of(const struct engine *engine, const uint8_t *content)
 /* ---- writing ---- */
 
 /* If stderr is a file, its lines must survive a loss of power as the mark does. */
-static void run_job(void *data)
-{
-    struct job *job = data;
-    (void)fdatasync(STDERR_FILENO);
-    job->error =
-        small_file_replace(job->files, AUDIT_NAME, view_of(job->content, CONTENT_BYTES));
-}
-
 static void start_write(struct engine *engine, struct audit_mark mark)
 {
-    struct audit_file *file = &engine->audit_file;
-    file->saved = mark;
-    file->task = task_new(run_job, sizeof(struct job));
-    struct job *job = task_data(file->task);
-    job->files = &engine->files;
-    store_u64(job->content, mark.written_slot);
-    store_u64(job->content + EXPOSED_AT, mark.exposed_count);
-    store_u64(job->content + DIGEST_AT, digest_of(engine, job->content));
-    task_start(file->task);
-}
-
-/* False: a write is still running. After a failure a restart only repeats more lines. */
-static bool maybe_finish_write(struct audit_file *file)
-{
-    int error = 0;
-    if (file->task != NULL && task_take(file->task, &error)) {
-        const struct job *job = task_data(file->task);
-        file->is_outdated = error != 0 || job->error != 0;
-        task_destroy(&file->task);
-    }
-    return file->task == NULL;
-}
-
-static void wait_for_write(struct audit_file *file)
-{
-    while (!maybe_finish_write(file)) {
-        (void)poll(NULL, 0, 1);
-    }
+    uint8_t content[CONTENT_BYTES];
+    store_u64(content, mark.written_slot);
+    store_u64(content + EXPOSED_AT, mark.exposed_count);
+    store_u64(content + DIGEST_AT, digest_of(engine, content));
+    engine->audit_file.saved = mark;
+    small_writer_start(
+        &engine->audit_file.writer,
+        (struct small_write){&engine->files, AUDIT_NAME, "audit_mark_not_saved",
+                             "the next start repeats more lines of the audit log",
+                             .follows_stderr = true},
+        view_of(content, sizeof content));
 }
 
 /* ---- a start ---- */
@@ -110,7 +76,7 @@ cs_slot audit_file_load(struct engine *engine)
     mark.written_slot = smaller(mark.written_slot, engine->recovery.core.decided);
     engine->audit_file.is_loaded = true;
     start_write(engine, mark);
-    wait_for_write(&engine->audit_file);
+    small_writer_wait(&engine->audit_file.writer);
     return mark.written_slot;
 }
 
@@ -141,7 +107,7 @@ static struct audit_mark find_mark(const struct engine *engine,
 void audit_file_tick(struct engine *engine, uint64_t now_ms)
 {
     struct audit_file *file = &engine->audit_file;
-    if (now_ms < file->due_ms || !maybe_finish_write(file)) {
+    if (now_ms < file->due_ms || !small_writer_is_idle(&file->writer)) {
         return;
     }
     file->due_ms = now_ms + SAVE_INTERVAL_MS;
@@ -149,7 +115,7 @@ void audit_file_tick(struct engine *engine, uint64_t now_ms)
     const struct audit_mark mark = find_mark(engine, &backlog);
     uint64_t written_count = backlog.shares[LOG_SHARE_ADMINISTRATION].written_count +
                              backlog.shares[LOG_SHARE_WRITES].written_count;
-    if (file->is_outdated || written_count != file->written_count ||
+    if (file->writer.has_failed || written_count != file->written_count ||
         mark.exposed_count != file->saved.exposed_count) {
         file->written_count = written_count;
         start_write(engine, mark);
@@ -210,7 +176,7 @@ void audit_file_note_gap(const struct engine *engine)
 void audit_file_save(struct engine *engine)
 {
     struct audit_file *file = &engine->audit_file;
-    wait_for_write(file);
+    small_writer_wait(&file->writer);
     if (!file->is_loaded || engine->exit_code != ENGINE_EXIT_OK) {
         return;
     }
@@ -219,5 +185,5 @@ void audit_file_save(struct engine *engine)
     }
     const struct audit_backlog backlog = log_audit_backlog();
     start_write(engine, find_mark(engine, &backlog));
-    wait_for_write(file);
+    small_writer_wait(&file->writer);
 }

@@ -15,6 +15,8 @@
 #ifndef CONSENS_NODE_START_AUDIT_FILE_H
 #define CONSENS_NODE_START_AUDIT_FILE_H
 
+#include "node/datadir/small_writer.h"
+
 #include <consens/paxos.h>
 
 struct engine;
@@ -25,10 +27,9 @@ struct audit_mark {
     uint64_t exposed_count; // lines that a crash would lose
 };
 
-struct audit_file {    // starts as zero
-    struct task *task; // NULL: no write is running
+struct audit_file { // starts as zero
+    struct small_writer writer;
     bool is_loaded;
-    bool is_outdated; // the last write has failed
     struct audit_mark saved;
     uint64_t written_count; // of lines, at that time
     uint64_t due_ms;

@@ -7,14 +7,13 @@
 #ifndef CONSENS_NODE_START_TIMES_FILE_H
 #define CONSENS_NODE_START_TIMES_FILE_H
 
-#include "base/bytes.h"
+#include "node/datadir/small_writer.h"
 
 struct engine;
 
-struct times_file {    // starts as zero
-    struct task *task; // NULL: no write is running
-    uint64_t due_ms;   // no write starts before then
-    bool has_failed;   // the last write
+struct times_file { // starts as zero
+    struct small_writer writer;
+    uint64_t due_ms; // no write starts before then
 };
 
 void times_file_load(struct engine *engine);
